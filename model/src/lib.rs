@@ -39,6 +39,7 @@ pub mod mirror;
 mod producer;
 pub mod quota;
 pub mod raft;
+pub mod repair;
 pub mod replica;
 pub mod rules;
 pub mod schemas;

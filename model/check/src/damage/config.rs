@@ -4,6 +4,7 @@ use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 
 use super::DamageModel;
 use super::actions::{Action, Harm};
+use super::repair;
 use super::state::Budget;
 
 /// The controller learns of the loss when the broker registers. The last member of the ISR can be the one.
@@ -153,6 +154,8 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(TAILS, Tier::Quick),
         configuration!(STARTS, Tier::Quick),
         configuration!(PRODUCER, Tier::Quick),
+        configuration!(repair::HOLES, Tier::Quick),
+        configuration!(repair::OLDER_COPIES, Tier::Quick),
         configuration!(SOUND, Tier::Full),
     ]
 }

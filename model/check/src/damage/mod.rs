@@ -12,6 +12,7 @@ mod describe;
 mod invariants;
 #[cfg(test)]
 mod negative_controls;
+mod repair;
 mod state;
 
 pub use actions::{Action, Harm};

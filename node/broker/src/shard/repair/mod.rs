@@ -84,7 +84,7 @@ impl Repairs {
             Repair::Overruled(objection) => {
                 core.step(id, Event::Overruled { leader: peer, objection })
             }
-            Repair::Cleaned(point) => self.patching.note_cleaned(peer, id, point),
+            Repair::Cleaned(point) => self.patching.note_cleaned(core, peer, id, point),
             Repair::Wanted { from, to } => supply(core, peer, id, from, to),
             Repair::Found { from, supply } => self.found_records(core, peer, id, from, supply),
             // The router passes these to the replication.

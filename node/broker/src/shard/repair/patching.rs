@@ -1,15 +1,19 @@
-//! Fills the holes of logs with the records of other replicas (D9), one segment at a time.
+//! Fills the holes of logs with the records of other replicas (D9), one segment at a time. This is the shell of [`Search`],
+//! which decides whom to ask and what to write.
 //!
 //! ```text
 //!  want ─▶ begin ─▶ ask a replica ─▶ found ─▶ ask again, or the next one ... ─▶ job ─▶ repaired
 //! ```
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use kraft_model::cleaner::PurgePoint;
 use kraft_model::metadata::Brokers;
+use kraft_model::repair::{
+    self, Answer, Damage, Progress, Question, Remedy, Search, Segment, Situation,
+};
 use kraft_model::replica::Event;
 use kraft_model::{NodeId, Offset, Shipped, TopicPartition};
 use kraft_peer::{Repair, Supply, verify};
@@ -22,9 +26,6 @@ use crate::shard::command::{Command, RepairCommand, RepairedLog};
 use crate::shard::core::{Core, Notice};
 use crate::shard::dependencies::DiskFailure;
 use crate::shard::metrics::add;
-
-/// The records for one job. They are in memory until it has written them.
-const PATCH_BYTES: usize = 64 << 20;
 
 /// The time for a replica's response. Then the next one is asked.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -61,17 +62,18 @@ struct Attempt {
     id: TopicPartition,
     log: u64,
     offset: Offset,
-    holes: VecDeque<Hole>,
-    /// The replicas that may have the first hole's records. The last one is being asked.
-    sources: Vec<NodeId>,
-    /// C14: how far the one that is being asked has cleaned its log.
-    cleaned: PurgePoint,
+    search: Search,
+    /// The records that the search has accepted.
     patch: Vec<Records>,
-    /// Every other replica has responded that it lacks the records that are not in `patch`.
-    is_final: bool,
     accepts_loss: bool,
     /// `None` while the job runs.
     deadline: Option<Instant>,
+}
+
+impl Attempt {
+    fn tell(&mut self, core: &Core, event: repair::Event) -> Progress {
+        self.search.step(&situation(core, self.id), event)
+    }
 }
 
 impl Patching {
@@ -79,7 +81,7 @@ impl Patching {
     pub(super) fn want(&mut self, core: &Core, id: TopicPartition, flawed: Option<Offset>) {
         let (at, pause, from) = (core.now, PAUSES.0, Offset::ZERO);
         let flawed = flawed.or(self.logs.get(&id).and_then(|it| it.flawed));
-        let repair_expected = !sources(core, id).is_empty();
+        let repair_expected = !situation(core, id).sources.is_empty();
         let wanted = Wanted {
             at,
             pause,
@@ -97,12 +99,20 @@ impl Patching {
     }
 
     /// A replica says this before it sends records.
-    pub(super) fn note_cleaned(&mut self, peer: NodeId, id: TopicPartition, point: PurgePoint) {
-        let attempt = self.attempt.as_mut();
-        if let Some(attempt) = attempt.filter(|it| it.id == id && it.sources.last() == Some(&peer))
-        {
-            attempt.cleaned = point;
+    pub(super) fn note_cleaned(
+        &mut self,
+        core: &Core,
+        peer: NodeId,
+        id: TopicPartition,
+        point: PurgePoint,
+    ) {
+        if let Some(attempt) = self.attempt_at(id) {
+            attempt.tell(core, repair::Event::Cleaned { peer, point });
         }
+    }
+
+    fn attempt_at(&mut self, id: TopicPartition) -> Option<&mut Attempt> {
+        self.attempt.as_mut().filter(|attempt| attempt.id == id)
     }
 
     pub(super) fn next_due(&self) -> Option<Instant> {
@@ -118,8 +128,7 @@ impl Repairs {
         if self.patching.next_due().is_some_and(|at| at <= core.now) {
             match &mut self.patching.attempt {
                 Some(attempt) => {
-                    attempt.is_final = false;
-                    attempt.sources.pop();
+                    attempt.tell(core, repair::Event::Unanswered);
                     self.ask_for_records(core);
                 }
                 None => self.begin_repair(core),
@@ -147,51 +156,34 @@ impl Repairs {
         if first.is_some_and(|first| first == offset) {
             wanted.from = end;
         }
-        // Other replicas may have other records above the high watermark. A leader that cannot give way has to ask all the
-        // same, because its followers cannot pass the hole. They send only what is committed, and that is in its log.
-        let is_alone = slot.replica.is_leader() && slot.partition.isr.len() == 1;
-        let committed = if is_alone { end } else { slot.replica.high_watermark().min(end) };
-        let is_final = holes.iter().all(|hole| hole.from >= end || hole.to <= committed);
-        let holes = holes.iter().filter_map(|hole| hole.within(offset, committed)).collect();
-        let (log, sources, patch) = (slot.log.number(), sources(core, id), Vec::new());
-        let (accepts_loss, deadline) = (false, None);
+        let damage = Damage {
+            holes: holes.iter().map(|hole| hole.from..hole.to).collect(),
+            offsets: offset..end,
+            high_watermark: slot.replica.high_watermark(),
+            is_alone: slot.replica.is_leader() && slot.partition.isr.len() == 1,
+        };
         self.patching.attempt = Some(Attempt {
             id,
-            log,
+            log: slot.log.number(),
             offset,
-            holes,
-            sources,
-            cleaned: PurgePoint::default(),
-            patch,
-            is_final,
-            accepts_loss,
-            deadline,
+            search: Search::new(Shipped, &damage, &situation(core, id)),
+            patch: Vec::new(),
+            accepts_loss: false,
+            deadline: None,
         });
         self.ask_for_records(core);
     }
 
     fn ask_for_records(&mut self, core: &mut Core) {
         let Some(mut attempt) = self.patching.attempt.take() else { return };
-        let is_full = attempt.patch.iter().map(|it| it.bytes.len()).sum::<usize>() >= PATCH_BYTES;
-        while let Some(&Hole { from, to }) = attempt.holes.front().filter(|_| !is_full) {
-            match attempt.sources.last() {
-                Some(&source) => {
-                    let is_there = core.image.is_active(source);
-                    if is_there && core.send_repair(source, attempt.id, Repair::Wanted { from, to })
-                    {
-                        attempt.deadline = Some(core.now + PATIENCE);
-                        attempt.cleaned = PurgePoint::default();
-                        self.patching.attempt = Some(attempt);
-                        return;
-                    }
-                    attempt.is_final = false;
-                    attempt.sources.pop();
-                }
-                None => {
-                    attempt.holes.pop_front();
-                    attempt.sources = sources(core, attempt.id);
-                }
+        while let Some(Question { peer, offsets }) = attempt.search.question() {
+            let wanted = Repair::Wanted { from: offsets.start, to: offsets.end };
+            if core.image.is_active(peer) && core.send_repair(peer, attempt.id, wanted) {
+                attempt.deadline = Some(core.now + PATIENCE);
+                self.patching.attempt = Some(attempt);
+                return;
             }
+            attempt.tell(core, repair::Event::Unanswered);
         }
         self.write_patch(core, attempt);
     }
@@ -204,60 +196,47 @@ impl Repairs {
         from: Offset,
         supply: Supply<Records>,
     ) {
-        let others = sources(core, id);
-        let Some(attempt) = self.patching.attempt.as_mut() else { return };
-        let Some(hole) = attempt.holes.front_mut() else { return };
-        let is_awaited = attempt.deadline.is_some() && attempt.sources.last() == Some(&peer);
-        if !is_awaited || (attempt.id, hole.from) != (id, from) {
-            return;
-        }
-        // C14: an older copy has keys whose tombstones this log has removed. It is the last resort, as giving records up is.
-        let is_usable = core.slots.get(&id).is_some_and(|slot| {
-            let is_last = attempt.is_final && attempt.sources.len() == 1;
-            slot.log.purge_point().serves(Shipped, attempt.cleaned, from)
-                || is_last && slot.settings.unclean
-        });
-        match supply {
-            Supply::Records(_) if !is_usable => _ = attempt.sources.pop(),
-            Supply::Records(it) if (it.base..it.end).contains(&from) && verify(&it).is_ok() => {
-                hole.from = it.end;
-                if hole.from >= hole.to {
-                    attempt.holes.pop_front();
-                }
-                // A replica that lacked the first records may have the next ones.
-                attempt.sources =
-                    others.into_iter().filter(|it| *it != peer).chain([peer]).collect();
-                attempt.patch.push(it);
-            }
-            lacking => {
-                attempt.is_final &= lacking == Supply::Never;
-                attempt.sources.pop();
-            }
+        let Some(attempt) = self.patching.attempt_at(id) else { return };
+        let answer = match &supply {
+            Supply::Records(records) => Answer::Records {
+                offsets: records.base..records.end,
+                bytes: records.bytes.len(),
+                is_intact: verify(records).is_ok(),
+            },
+            Supply::Later => Answer::Later,
+            Supply::Never => Answer::Never,
+        };
+        match (attempt.tell(core, repair::Event::Answered { peer, from, answer }), supply) {
+            (Progress::Unchanged, _) => return,
+            (Progress::Accepted, Supply::Records(records)) => attempt.patch.push(records),
+            _ => {}
         }
         self.ask_for_records(core);
     }
 
     fn write_patch(&mut self, core: &mut Core, mut attempt: Attempt) {
         let Attempt { id, log, offset, .. } = attempt;
+        let situation = situation(core, id);
         let slot = core.slots.get_mut(&id).filter(|it| it.log.number() == log && !it.is_offline);
         let Some((slot, wanted)) = slot.zip(self.patching.logs.get_mut(&id)) else { return };
-        let is_final = attempt.is_final && attempt.holes.is_empty();
         let end = slot.log.segment_end(offset);
-        let is_whole = slot.log.holes().iter().all(|hole| hole.within(offset, end).is_none());
-        let is_hopeless = is_final && attempt.patch.is_empty() && !is_whole;
-        let corrects_epochs = is_hopeless && slot.log.has_wrong_epochs(offset);
-        let accepts_loss = is_hopeless && slot.settings.unclean && !corrects_epochs;
-        wanted.peer_may_have_records |= !is_final;
-        if attempt.patch.is_empty() && !accepts_loss && !corrects_epochs && !is_whole {
+        let segment = Segment {
+            has_holes: slot.log.holes().iter().any(|hole| hole.within(offset, end).is_some()),
+            has_wrong_epochs: slot.log.has_wrong_epochs(offset),
+        };
+        wanted.peer_may_have_records |= !attempt.search.is_final();
+        let remedy = attempt.search.remedy(&situation, segment);
+        if remedy == Remedy::Wait {
             return;
         }
+        let accepts_loss = remedy == Remedy::GiveUp;
         let Some(mut job) = slot.log.repair_job(offset) else { return };
         if accepts_loss {
             let log = slot.log.dir();
             error!(log = %log.display(), %offset, "damaged records are given up: no replica has them, and unclean.leader.election.enable is true");
         }
         (job.patch, job.accepts_loss) = (std::mem::take(&mut attempt.patch), accepts_loss);
-        job.corrects_epochs = corrects_epochs;
+        job.corrects_epochs = remedy == Remedy::CorrectEpochs;
         self.patching.attempt = Some(Attempt { deadline: None, accepts_loss, ..attempt });
         let handle = core.handle.clone();
         drop(kraft_platform::spawn_blocking(move || {
@@ -349,12 +328,13 @@ impl Repairs {
     }
 }
 
-/// The other replicas. Followers are asked before the leader, which has more to do.
-fn sources(core: &Core, id: TopicPartition) -> Vec<NodeId> {
-    let Some(partition) = core.slots.get(&id).map(|slot| slot.partition) else { return vec![] };
-    let mut sources = partition.replicas.without(&[core.me()]).to_vec();
-    sources.sort_by_key(|node| (partition.isr.contains(node), partition.leader != Some(*node)));
-    sources
+fn situation(core: &Core, id: TopicPartition) -> Situation {
+    let Some(slot) = core.slots.get(&id) else { return Situation::default() };
+    Situation {
+        sources: repair::sources(&slot.partition, core.me()),
+        purge_point: Some(slot.log.purge_point()),
+        allows_loss: slot.settings.unclean,
+    }
 }
 
 fn offsets_in(holes: &[Hole]) -> usize {

@@ -1,0 +1,85 @@
+//! The model's name, its bounds and its steps in words.
+
+use kraft_model::repair::Remedy;
+
+use super::RepairModel;
+use super::invariants::INVARIANTS;
+use super::state::{Action, END, Failure, Offsets, Own, Peer, State};
+use crate::Checked;
+use crate::frame::rule_of;
+
+impl Checked for RepairModel {
+    fn name(&self) -> &'static str {
+        self.name
+    }
+
+    fn bounds(&self) -> String {
+        let mut text = format!("1 to 3 replicas, {END} records, purge point {}", self.purge_point);
+        if !self.has_hidden_records {
+            text += "; if losses are allowed, no hole of which replicas have only later records";
+        }
+        if !self.has_early_older_copy && self.purge_point > 0 {
+            text += "; an older copy that is the last resort is asked last";
+        }
+        text
+    }
+
+    fn describe_step(&self, before: &State, action: &Action, after: &State) -> String {
+        let mut text = sentence(*action, after);
+        for taken in &after.patch[before.patch.len()..] {
+            text += &format!("\nbroker 0 accepts record {}", taken.offset);
+        }
+        if let Some(asked) = after.question().filter(|_| after.question() != before.question()) {
+            let (peer, from) = (asked.peer.0, asked.offsets.start.0);
+            text += &format!("\nbroker 0 asks broker {peer} for the records from {from} on");
+        }
+        text
+    }
+
+    fn rule_of(&self, property: &str) -> &'static str {
+        rule_of(INVARIANTS, property)
+    }
+}
+
+fn sentence(action: Action, after: &State) -> String {
+    match action {
+        Action::Find(Own { holes, high_watermark, is_alone, allows_loss }) => format!(
+            "broker 0{} finds damage in {}; its high watermark is {high_watermark}, and the topic {} losses",
+            if is_alone { ", which is alone in the ISR," } else { "" },
+            listed(holes),
+            if allows_loss { "allows" } else { "forbids" },
+        ),
+        Action::AddPeer(Peer { records, is_older }) => {
+            let age = if is_older { ", in a copy from before the last compaction" } else { "" };
+            format!("of these, broker {} has {}{age}", after.peers.len(), listed(records))
+        }
+        Action::Begin => "broker 0 begins the repair".to_owned(),
+        Action::Answer(peer, offset) => {
+            let has_record = after.peers[peer.0 as usize - 1].records.has(offset);
+            let verb = if has_record { "sends" } else { "says that it lacks" };
+            format!("broker {} {verb} record {offset}", peer.0)
+        }
+        Action::Fail(Failure::Silent) => "no answer comes".to_owned(),
+        Action::Fail(Failure::Later) => "the asked broker cannot send the record yet".to_owned(),
+        Action::Fail(Failure::Spoiled) => "the record arrives with a wrong checksum".to_owned(),
+        Action::Fail(Failure::OtherOffset) => {
+            "another record arrives than the wanted one".to_owned()
+        }
+        Action::Finish { has_wrong_epochs } => {
+            let remedy = match after.remedy {
+                Some(Remedy::Write) => "writes the segment again",
+                Some(Remedy::CorrectEpochs) => "corrects the epochs",
+                Some(Remedy::GiveUp) => "gives the damaged records up",
+                Some(Remedy::Wait) | None => "waits",
+            };
+            let epochs =
+                if has_wrong_epochs { "of some batches only the epoch is wrong, and " } else { "" };
+            format!("{epochs}broker 0 {remedy}")
+        }
+    }
+}
+
+fn listed(offsets: Offsets) -> String {
+    let records = Vec::from_iter(offsets.iter().map(|offset| format!("record {offset}")));
+    if records.is_empty() { "no record".to_owned() } else { records.join(" and ") }
+}
