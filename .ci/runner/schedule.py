@@ -1,7 +1,8 @@
 """Runs steps. The steps of a lane run one after the other, and the lanes run beside each other.
 
 Most checks wait for clusters and clients, and use little of a processor. The lane `compute` has the lowest priority, so its
-compilers and searches get the time that is left, and delay no cluster.
+compilers and searches get the time that is left, and delay no cluster. On a slow machine none may be left, so the time limits
+of that lane count only while it runs alone.
 """
 
 import contextlib
@@ -51,6 +52,7 @@ class Running:
     def __init__(self, step: Step) -> None:
         self.step, self.began = step, time.monotonic()
         self.limit_s = 60 * step.minutes
+        self.deadline = self.began + self.limit_s
         priority = ["nice", "-n", "19"] if step.lane == Lane.COMPUTE else []
         command = [*priority, "bash", "-euo", "pipefail", "-c", f". .ci/environment\n{step.run}"]
         with log_of(step).open("w") as log:
@@ -59,7 +61,7 @@ class Running:
     def outcome(self) -> Outcome | None:
         """Returns None while the step runs and has time left."""
         code, seconds = self.shell.poll(), time.monotonic() - self.began
-        if code is None and seconds < self.limit_s:
+        if code is None and time.monotonic() < self.deadline:
             return None
         self.end()
         if code == 0:
@@ -106,7 +108,10 @@ def run(steps: list[Step]) -> Generator[Outcome, None, None]:
                 if outcome:
                     ended[outcome.step.name] = outcome
                     yield outcome
+            paused = time.monotonic()
             time.sleep(POLL_S)
+            if Lane.COMPUTE in running and len(running) > 1:
+                running[Lane.COMPUTE].deadline += time.monotonic() - paused
     finally:
         for unfinished in running.values():
             unfinished.end()

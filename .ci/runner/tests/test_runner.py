@@ -158,6 +158,11 @@ class RunnerTest(unittest.TestCase):
         self.table(check("a", "changed", "sleep 600", minutes=0.005))
         self.assertIn("not finished", self.call("long a", 1))
 
+    def test_the_time_limit_of_the_lowest_lane_waits_for_the_others(self):
+        self.table(check("a", "commit", "sleep 4; touch target/a; until [ -e target/b ]; do sleep 0.1; done", minutes=1),
+                   check("b", "commit", "until [ -e target/a ]; do sleep 0.1; done; touch target/b", lane="compute", minutes=0.05))
+        self.call("run", 0)
+
     def test_a_wrong_table_or_name_runs_nothing(self):
         for wrong, words in [({"after": ["b"]}, "no step above"), ({"teir": "gate"}, "no key 'teir'"),
                              ({"paths": ["@nothing"]}, "no set 'nothing'"), ({"needs": ["luck"]}, "'luck'"),
