@@ -135,6 +135,18 @@ func (c *Cluster) KillStayDown(which ...Which) {
 	c.Run(append(selected("kill", which), "--stay-down")...)
 }
 
+// PowerFailure ends nodes, which lose the records that they have not synced. They start again.
+func (c *Cluster) PowerFailure(which ...Which) {
+	c.t.Helper()
+	c.Run(append(selected("kill", which), "--power-failure")...)
+}
+
+// LoseDisk ends brokers, which start again without the logs of their topics.
+func (c *Cluster) LoseDisk(which ...Which) {
+	c.t.Helper()
+	c.Run(append(selected("kill", which), "--lose-disk")...)
+}
+
 // Pause makes nodes stop responding. They keep their connections.
 func (c *Cluster) Pause(which ...Which) { c.t.Helper(); c.Run(selected("pause", which)...) }
 

@@ -75,7 +75,7 @@ export class Kafka {
   /** The same for KafkaJS. */
   clientConfig(user?: string): Promise<ClientConfig>
   kill(...which: Which[]): Promise<string>
-  kill(...which: Array<Which | { stayDown: boolean }>): Promise<string>
+  kill(...which: Array<Which | { stayDown: boolean } | { powerFailure: boolean } | { loseDisk: boolean }>): Promise<string>
   pause(...which: Which[]): Promise<string>
   resume(...nodes: number[]): Promise<string>
   restart(...which: Which[]): Promise<string>

@@ -170,7 +170,7 @@ class Kafka {
   }
 
   /** kill -9 of nodes by their ids, or { leader: 'orders/0' }, { controller: true }, { coordinator: 'group' }. */
-  kill(...which) { return this.run('kill', ...select(which, 'stayDown')) }
+  kill(...which) { return this.run('kill', ...select(which, 'stayDown', 'powerFailure', 'loseDisk')) }
 
   /** The nodes stop responding, and keep their connections. */
   pause(...which) { return this.run('pause', ...select(which)) }

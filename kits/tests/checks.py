@@ -143,6 +143,8 @@ CHECKS: dict[str, Callable[[Inspector], object]] = {
     "kill a coordinator": lambda it: same(it.ended(), [it.victim]),
     "kill two nodes": lambda it: same(it.ended(), [1, 2]),
     "keep a node down": lambda it: same(it.states(), ["held"]),
+    "power failure": lambda it: (it.settle(), same(it.read("orders"), [])),
+    "lose a disk": lambda it: eventually(lambda: "a checkpoint is lost" in (it.dir / "node-1/node.log").read_text()),
     "restart": is_whole,
     "rolling restart": lambda it: same(it.ended(), [1]),
     "pause": lambda it: same(it.states(), ["paused"]),

@@ -3,15 +3,15 @@
 use std::time::{Duration, Instant};
 
 use kraft_local::cluster::{
-    self, Cluster, Node, NodeOrder, NodeState, ProcessId, Signal, Stat, SupervisorState,
-    note_fault, resume_all,
+    self, Accident, Cluster, Node, NodeOrder, NodeState, ProcessId, Signal, Stat, SupervisorState,
+    not_running, note_fault, resume_all,
 };
 use kraft_local::target::Dir;
-use kraft_output::{Failure, line};
+use kraft_output::{Failure, counted, line, size};
 
 use super::select::{Select, node};
 
-const KILL_LIMIT: Duration = Duration::from_secs(5);
+const START_LIMIT: Duration = Duration::from_secs(5);
 /// A pause that is not seen within this time has been ended by another command.
 const PAUSE_LIMIT: Duration = Duration::from_secs(1);
 /// The time for a clean stop, in which a broker's leaderships move to others.
@@ -28,6 +28,13 @@ pub struct KillArgs {
     /// Do not restart them until 'kraft restart'
     #[arg(long)]
     stay_down: bool,
+    /// Their machines lose power: records that were not synced are gone. Without
+    /// log.flush=before-ack these are all of the last segment since the broker's last clean stop
+    #[arg(long)]
+    power_failure: bool,
+    /// Their disks die: the logs of all topics are gone. The metadata stays
+    #[arg(long, conflicts_with = "power_failure")]
+    lose_disk: bool,
     #[command(flatten)]
     dir: Dir,
 }
@@ -62,50 +69,22 @@ pub struct RestartArgs {
 
 pub fn kill(args: &KillArgs) -> Result<(), Failure> {
     let ids = args.select.find(&args.dir)?;
-    let mut killed = Vec::new();
-    for &id in &ids {
-        killed.push((id, Target::find(&args.dir, id)?.running()?));
-    }
-    if args.stay_down {
-        let cluster = Cluster::load(&args.dir.dir)?;
-        for &id in &ids {
-            NodeOrder::StayDown.leave(&args.dir.dir, cluster.node(id)?)?;
-        }
-    }
-    // All at once, as in a power failure.
-    let sent =
-        Vec::from_iter(killed.iter().map(|(id, process)| deliver(*id, *process, Signal::KILL)));
-    for ((id, _), _) in killed.iter().zip(&sent).filter(|(_, sent)| sent.is_ok()) {
-        note_fault(&args.dir.dir, *id, "kill");
-    }
-    for ((id, process), sent) in killed.into_iter().zip(sent) {
-        sent?;
-        wait_until_noted(&args.dir, id, process)?;
-        line(&format!("node {id} (pid {}) is killed", process.pid))?;
-    }
-    Ok(())
-}
-
-fn deliver(id: i32, process: ProcessId, signal: Signal) -> Result<(), Failure> {
-    if process.send(signal)? { Ok(()) } else { Err(not_running(id)) }
-}
-
-fn not_running(id: i32) -> Failure {
-    Failure::new(format!("node {id} is not running"))
-        .next("see 'kraft status'; 'kraft restart' starts a node that is down")
-}
-
-/// Waits until the process has ended and the supervisor knows it, so that the next command sees it.
-fn wait_until_noted(dir: &Dir, id: i32, process: ProcessId) -> Result<(), Failure> {
-    let deadline = Instant::now() + KILL_LIMIT;
-    process.wait_until_gone(deadline);
-    while Instant::now() < deadline {
-        let state = SupervisorState::load(&dir.dir)?;
-        let is_noted = state.node(id).is_none_or(|node| node.process != Some(process));
-        if is_noted || state.running().is_none() {
-            break;
-        }
-        std::thread::sleep(Duration::from_millis(5));
+    let lost_disk = args.lose_disk.then_some(Accident::LostDisk);
+    let accident = lost_disk.or(args.power_failure.then_some(Accident::PowerFailure));
+    for killed in cluster::kill(&args.dir.dir, &ids, accident, args.stay_down)? {
+        let loss = match accident {
+            None => String::new(),
+            Some(Accident::PowerFailure) => {
+                format!(
+                    ", and has lost {} of records that were not synced",
+                    size(killed.lost_bytes)
+                )
+            }
+            Some(Accident::LostDisk) => {
+                format!(", and has lost its disk with {}", counted(killed.lost_logs, "replica"))
+            }
+        };
+        line(&format!("node {} (pid {}) is killed{loss}", killed.id, killed.process.pid))?;
     }
     Ok(())
 }
@@ -113,7 +92,9 @@ fn wait_until_noted(dir: &Dir, id: i32, process: ProcessId) -> Result<(), Failur
 pub fn pause(args: &PauseArgs) -> Result<(), Failure> {
     for id in args.select.find(&args.dir)? {
         let process = Target::find(&args.dir, id)?.running()?;
-        deliver(id, process, Signal::STOP)?;
+        if !process.send(Signal::STOP)? {
+            return Err(not_running(id));
+        }
         note_fault(&args.dir.dir, id, "pause");
         // So the next command sees the pause.
         process.wait_until(Instant::now() + PAUSE_LIMIT, |stat| stat != Some(Stat::Running));
@@ -176,7 +157,7 @@ pub fn restart_node(dir: &Dir, id: i32) -> Result<ProcessId, Failure> {
 }
 
 fn wait_for_another(dir: &Dir, id: i32, before: Option<ProcessId>) -> Result<ProcessId, Failure> {
-    let deadline = Instant::now() + KILL_LIMIT;
+    let deadline = Instant::now() + START_LIMIT;
     while Instant::now() < deadline {
         let process = Target::find(dir, id)?.process();
         if let Some(process) = process.filter(|process| Some(*process) != before) {

@@ -119,9 +119,11 @@ class Kafka:
         login = [] if user is None else ["--user", user]
         return json.loads(self.run("status", "--properties", "librdkafka", *login, "--output", "json"))
 
-    def kill(self, *nodes, stay_down=False, **roles):
-        """kill -9. Without `stay_down` the nodes start again."""
-        self.run("kill", *_select(nodes, **roles), *["--stay-down"] * stay_down)
+    def kill(self, *nodes, stay_down=False, power_failure=False, lose_disk=False, **roles):
+        """kill -9. Without `stay_down` the nodes start again. With `power_failure` they lose the records that they have not
+        synced, and with `lose_disk` the logs of all topics."""
+        flags = ["--stay-down"] * stay_down + ["--power-failure"] * power_failure + ["--lose-disk"] * lose_disk
+        self.run("kill", *_select(nodes, **roles), *flags)
 
     def pause(self, *nodes, **roles):
         """The nodes stop responding, and keep their connections."""

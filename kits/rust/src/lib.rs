@@ -134,7 +134,7 @@ impl Kafka {
         self.run(&["kill", &which.argument()]);
     }
 
-    /// Ends several nodes at once, as a power failure does. They start again.
+    /// Ends several nodes at once. They start again.
     #[track_caller]
     pub fn kill_together(&self, which: &[Which<'_>]) {
         let nodes = Vec::from_iter(which.iter().map(Which::argument));
@@ -145,6 +145,19 @@ impl Kafka {
     #[track_caller]
     pub fn kill_stay_down(&self, which: Which<'_>) {
         self.run(&["kill", &which.argument(), "--stay-down"]);
+    }
+
+    /// Ends nodes at once, which lose the records that they have not synced. They start again.
+    #[track_caller]
+    pub fn power_failure(&self, which: &[Which<'_>]) {
+        let nodes = Vec::from_iter(which.iter().map(Which::argument));
+        self.run(&followed_by(&["kill", "--power-failure"], &nodes));
+    }
+
+    /// Ends a broker, which starts again without the logs of its topics.
+    #[track_caller]
+    pub fn lose_disk(&self, which: Which<'_>) {
+        self.run(&["kill", &which.argument(), "--lose-disk"]);
     }
 
     /// The node stops responding, and keeps its connections, until [`resume`](Self::resume).

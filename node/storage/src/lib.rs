@@ -78,7 +78,7 @@ pub use log::timestamp::{TimestampHit, TimestampPlan};
 pub use log::{LogConfig, SegmentedLog};
 pub use manager::{
     Background, DirectoryState, FoundLog, LogManager, Mark, OpenError, Opened, Stray,
-    read_high_watermarks, sync_names,
+    lose_all_logs, lose_unsynced_records, pretend_reboot, read_high_watermarks, sync_names,
 };
 pub use metadata_log::{
     ForgetDamage, LogVersion, METADATA_LOG, MetadataCheck, MetadataLog, MetadataRecovery,

@@ -155,6 +155,7 @@ impl ClusterDir {
             page: None,
             // In a container, the listeners for clients also serve the schema registry.
             registry: nodes.iter().find_map(|node| node.broker_port),
+            flush_setting: None,
             nodes: states,
         };
         state.save(&self.path)?;

@@ -20,6 +20,7 @@ mod create;
 mod ephemeral;
 mod faults;
 mod files;
+mod kill;
 mod layout;
 mod level;
 mod logins;
@@ -53,6 +54,7 @@ pub use faults::{
 };
 pub(crate) use files::is_cluster;
 pub use files::{SupervisorLock, is_supervised};
+pub use kill::{Accident, Killed, kill, not_running};
 pub use layout::{Cluster, Node, Shape};
 pub use level::raise_level;
 pub use logins::{add_first_users, how_to_connect};

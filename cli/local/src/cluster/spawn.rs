@@ -32,6 +32,13 @@ pub struct Options {
 }
 
 impl Options {
+    /// `key=value`, if the nodes get this key from `--set` or from the environment.
+    pub(super) fn setting_of(&self, key: &str) -> Option<String> {
+        let is_of_key = |setting: &&String| setting.split('=').next().map(str::trim) == Some(key);
+        let inherited = std::env::var(variable_of_key(key)).map(|value| format!("{key}={value}"));
+        self.set.iter().rfind(is_of_key).cloned().or(inherited.ok())
+    }
+
     /// Secrets go into the environment, because every user of the machine can read a command line.
     pub(super) fn pass_settings(&self, command: &mut Command) {
         for setting in &self.set {

@@ -26,6 +26,9 @@ pub struct SupervisorState {
     /// The port of the schema registry.
     #[serde(default)]
     pub registry: Option<u16>,
+    /// `log.flush=VALUE`, if this run has another value than the nodes' files may have. It decides what a power failure loses.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub flush_setting: Option<String>,
     pub nodes: Vec<NodeState>,
 }
 
@@ -80,6 +83,7 @@ impl SupervisorState {
             supervisor: Some(supervisor),
             page: None,
             registry: None,
+            flush_setting: None,
             nodes: cluster.nodes.iter().map(NodeState::new).collect(),
         }
     }

@@ -110,6 +110,7 @@ pub async fn supervise(
     let lock = SupervisorLock::take(&options.dir)?;
     let (registry, port) = super::registry::bind(cluster, options.registry)?;
     (state.page, state.registry) = (options.page, Some(port));
+    state.flush_setting = options.setting_of("log.flush");
     let mut writer = StateWriter::new(&options.dir);
     // Without this file no command could find the supervisor, or stop it.
     writer.save(&state)?;

@@ -4,7 +4,7 @@
 //! last used. `quorum_epoch` changes the quorum's epoch in a directory whose node is down.
 
 mod quorum_epoch;
-mod session;
+pub(crate) mod session;
 
 pub use quorum_epoch::set_quorum_epoch;
 

@@ -1,5 +1,6 @@
 //! All log directories of a broker: opens, creates and deletes logs, and writes the checkpoints.
 
+mod accidents;
 mod checked_offsets;
 mod directory;
 mod found;
@@ -32,6 +33,7 @@ use found::io_error;
 use losses::Losses;
 use offsets::{Key, key};
 
+pub use accidents::{lose_all_logs, lose_unsynced_records, pretend_reboot};
 pub use found::{DirectoryState, FoundLog, OpenError};
 pub use journal::read_high_watermarks;
 pub use mark::Mark;

@@ -79,7 +79,7 @@ pub fn find_replica(
 }
 
 /// The base offsets of the segments in `dir`, in order. Empty if the directory does not exist.
-fn segments(dir: &Path) -> Result<Vec<Offset>, StorageError> {
+pub(crate) fn segments(dir: &Path) -> Result<Vec<Offset>, StorageError> {
     let paths = match fs::list(dir) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
         paths => paths.context("list", dir)?,

@@ -226,6 +226,16 @@ public final class Kafka implements AutoCloseable {
         on(which, "kill", "--stay-down");
     }
 
+    /** Ends nodes, which lose the records that they have not synced. They start again. */
+    public void powerFailure(Which... which) {
+        on(which, "kill", "--power-failure");
+    }
+
+    /** Ends brokers, which start again without the logs of their topics. */
+    public void loseDisk(Which... which) {
+        on(which, "kill", "--lose-disk");
+    }
+
     /** Stops nodes in order and starts them, or starts those that are down. */
     public void restart(Which... which) {
         on(which, "restart");
