@@ -10,9 +10,9 @@ use clap::error::{ContextKind, ErrorKind};
 use clap::{ArgMatches, FromArgMatches, Subcommand};
 use kraft_commands::{
     acls, balance, bench, brokers, check, clock, completion, configs, consume, control, crash_test,
-    down, faults, features, fixture, groups, health, log_dump, logs, partitions, produce, quorum,
-    quotas, report, roll, run, scale, schemas, sim, status, storage, topics, trace, transactions,
-    ui, up, users, version, wait, watch,
+    down, durability, faults, features, fixture, groups, health, log_dump, logs, partitions,
+    produce, quorum, quotas, report, roll, run, scale, schemas, sim, status, storage, topics,
+    trace, transactions, ui, up, users, version, wait, watch,
 };
 use kraft_output::Failure;
 
@@ -98,6 +98,7 @@ pub enum Command {
     #[command(alias = "schema")]
     Schemas(schemas::SchemasArgs),
     Log(log_dump::LogArgs),
+    Durability(durability::DurabilityArgs),
     Check(check::CheckArgs),
     Trace(trace::TraceArgs),
     Sim(sim::SimArgs),
@@ -212,6 +213,7 @@ impl Command {
             Command::Consume(args) => consume::run(args),
             Command::Schemas(args) => schemas::run(args),
             Command::Log(args) => log_dump::run(args),
+            Command::Durability(args) => durability::run(args),
             Command::Check(args) => check::run(args),
             Command::Trace(args) => trace::run(args),
             Command::Sim(args) => sim::run(args),
@@ -325,6 +327,8 @@ mod tests {
             "completion bash",
             "version",
             "log dump f --records",
+            "durability --replication-factor 3 --set min.insync.replicas=2 --acks -1",
+            "durability orders -b h:1 --survive 1",
             "check --list",
             "check quorum --mutate all",
             "trace replay d f --until 5 --output json",

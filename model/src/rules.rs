@@ -47,11 +47,11 @@ pub fn inject(bug: Bug) {
 }
 
 macro_rules! bugs {
-    ($($(#[$doc:meta])* $name:ident = $text:literal,)*) => {
+    ($($(#[doc = $doc:literal])* $name:ident = $text:literal,)*) => {
         /// A mistake that the checkers can put into a machine. Its description says what the machine does
         /// without the bug.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-        pub enum Bug { $($(#[$doc])* $name,)* }
+        pub enum Bug { $($(#[doc = $doc])* $name,)* }
 
         impl Bug {
             pub const ALL: &'static [Bug] = &[$(Bug::$name,)*];
@@ -59,6 +59,11 @@ macro_rules! bugs {
             /// The bug's name on the command line.
             pub fn name(self) -> &'static str {
                 match self { $(Bug::$name => $text,)* }
+            }
+
+            /// The rule that the bug breaks, in a sentence.
+            pub fn broken_rule(self) -> &'static str {
+                match self { $(Bug::$name => concat!($($doc),*),)* }.trim_start()
             }
         }
     };

@@ -26,8 +26,8 @@ TARGET = ROOT / "target/releases/rustdoc"
 TOOLS = {"kraft-tests", "kraft-fuzz", "kraft-simulation"}
 # The libraries of the command line that ARCHITECTURE.md calls internal.
 INTERNAL = {
-    "kraft-admin", "kraft-commands", "kraft-crash", "kraft-docker", "kraft-formats", "kraft-local", "kraft-output",
-    "kraft-page", "kraft-tools", "kraft-verdict",
+    "kraft-admin", "kraft-commands", "kraft-crash", "kraft-docker", "kraft-durability", "kraft-formats", "kraft-local",
+    "kraft-output", "kraft-page", "kraft-tools", "kraft-verdict",
 }
 # They differ between builds, or no caller depends on them.
 IGNORED = {"id", "has_body", "is_const", "const", "value", "expr", "is_literal", "default_unstable"}

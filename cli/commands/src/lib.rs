@@ -21,13 +21,18 @@ pub mod consume;
 pub mod control;
 pub mod crash_test;
 mod decision;
+mod diagram;
 mod display;
 pub mod down;
+#[cfg(feature = "checker")]
+pub mod durability;
 pub mod faults;
 pub mod features;
 pub mod fixture;
 pub mod groups;
 pub mod health;
+mod html;
+mod junit;
 pub mod log_dump;
 pub mod logs;
 mod moving;
@@ -41,6 +46,8 @@ pub mod report;
 pub mod roll;
 pub mod run;
 pub mod scale;
+#[cfg(feature = "checker")]
+mod scenes;
 pub mod schemas;
 mod select;
 #[cfg(feature = "checker")]
@@ -64,4 +71,4 @@ pub mod without_checker;
 mod xml;
 
 #[cfg(not(feature = "checker"))]
-pub use {without_checker as check, without_checker as sim};
+pub use {without_checker as check, without_checker as durability, without_checker as sim};

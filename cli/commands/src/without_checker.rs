@@ -1,8 +1,9 @@
-//! `kraft check` and `kraft sim` in a build without the feature `checker`.
+//! `kraft check`, `kraft durability` and `kraft sim` in a build without the feature `checker`.
 
 use kraft_output::Failure;
 
 pub type CheckArgs = Ignored;
+pub type DurabilityArgs = Ignored;
 pub type SimArgs = Ignored;
 
 #[derive(clap::Args, Debug)]

@@ -34,7 +34,7 @@ const GROUPS: [(&str, &[&str]); 6] = [
             "features",
         ],
     ),
-    ("Proof and measurement", &["check", "sim", "trace", "log", "bench"]),
+    ("Proof and measurement", &["durability", "check", "sim", "trace", "log", "bench"]),
 ];
 
 const ABOUT: &str = "A Kafka cluster for your tests and your laptop, which you may break";

@@ -4,4 +4,6 @@
 mod command_line;
 mod from_environment;
 mod java_files;
+#[cfg(feature = "checker")]
+mod model_checking;
 mod other_images;

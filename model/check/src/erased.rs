@@ -9,17 +9,49 @@ use std::fmt::{self, Debug};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
-use stateright::{Model, Property};
+use stateright::{Expectation, Model, Path, Property};
 
 use super::Checked;
+use super::about::about;
 use super::counterexample::violated;
+use super::scene::{Frame, Scene};
 
-/// A model with its steps in words, and its invariants combined into one.
-pub(super) struct ErasedModel(pub Box<dyn AnyModel>);
+/// Draws a first state and the steps after it as SVG.
+pub type Draw = fn(&[Frame]) -> String;
 
-impl ErasedModel {
-    pub(crate) fn of<M: Checked>(model: &M) -> ErasedModel {
-        ErasedModel(Box::new(model.clone()))
+/// A model with its steps in words. The Explorer shows the name of this type.
+pub(super) struct KraftModel {
+    pub inner: Box<dyn AnyModel>,
+    pub draw: Option<Draw>,
+}
+
+impl KraftModel {
+    pub(crate) fn of<M: Checked>(model: &M) -> KraftModel {
+        KraftModel { inner: Box::new(model.clone()), draw: None }
+    }
+
+    pub(super) fn invariants(&self) -> Vec<&'static str> {
+        let all = self.properties().into_iter();
+        all.filter(|one| one.expectation == Expectation::Always).map(|one| one.name).collect()
+    }
+
+    /// The frames of a picture: `start`, and the state after each action.
+    pub(super) fn frames(&self, start: &Erased, actions: &[Erased]) -> Vec<Frame> {
+        let text = about(self.inner.title()).unwrap_or_default().first_state.to_owned();
+        let mut frames = vec![Frame { text, scene: self.inner.picture(start) }];
+        let mut state = start.clone();
+        for action in actions {
+            let Some(after) = self.inner.after(&state, action) else { break };
+            let (mut text, scene) =
+                (self.inner.describe(&state, action, &after), self.inner.picture(&after));
+            // The other lines say what has changed, which a scene shows.
+            if !scene.nodes.is_empty() {
+                text.truncate(text.find('\n').unwrap_or(text.len()));
+            }
+            frames.push(Frame { text, scene });
+            state = after;
+        }
+        frames
     }
 }
 
@@ -29,6 +61,17 @@ pub(super) struct Erased {
     value: Arc<dyn AnyValue>,
     /// 0 for an action.
     fingerprint: u64,
+    caption: Caption,
+}
+
+/// What the Explorer needs in order to show a value in words, where stateright passes nothing but the value.
+#[derive(Clone)]
+enum Caption {
+    None,
+    /// An initial state is shown as this text.
+    Text(Arc<str>),
+    /// An action is described as a step from this state.
+    From(Arc<Erased>),
 }
 
 trait AnyValue: Any + Debug + Send + Sync {
@@ -44,11 +87,11 @@ impl<T: Any + Debug + PartialEq + Send + Sync> AnyValue for T {
 impl Erased {
     fn state(state: impl AnyValue + Hash) -> Erased {
         let fingerprint = BuildHasherDefault::<DefaultHasher>::default().hash_one(&state);
-        Erased { value: Arc::new(state), fingerprint }
+        Erased { value: Arc::new(state), fingerprint, caption: Caption::None }
     }
 
     fn action(action: impl AnyValue) -> Erased {
-        Erased { value: Arc::new(action), fingerprint: 0 }
+        Erased { value: Arc::new(action), fingerprint: 0, caption: Caption::None }
     }
 
     fn typed<T: Any>(&self) -> &T {
@@ -71,7 +114,10 @@ impl Hash for Erased {
 
 impl Debug for Erased {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.value.fmt(f)
+        match &self.caption {
+            Caption::Text(text) => f.write_str(text),
+            Caption::None | Caption::From(_) => self.value.fmt(f),
+        }
     }
 }
 
@@ -91,6 +137,19 @@ pub(super) trait AnyModel: Send + Sync {
     fn violated(&self, state: &Erased) -> Option<&'static str>;
 
     fn rule(&self, property: &str) -> &'static str;
+
+    fn title(&self) -> &'static str;
+
+    fn given(&self) -> Vec<String>;
+
+    fn picture(&self, state: &Erased) -> Scene;
+
+    fn lacks(&self, state: &Erased) -> Vec<String>;
+
+    fn property_names(&self) -> Vec<(Expectation, &'static str)>;
+
+    /// Whether `state` meets the property at this place of [`AnyModel::property_names`].
+    fn meets(&self, index: usize, state: &Erased) -> bool;
 }
 
 impl<M: Checked> AnyModel for M {
@@ -123,39 +182,96 @@ impl<M: Checked> AnyModel for M {
     fn rule(&self, property: &str) -> &'static str {
         self.rule_of(property)
     }
+
+    fn title(&self) -> &'static str {
+        self.name()
+    }
+
+    fn given(&self) -> Vec<String> {
+        self.given_steps()
+    }
+
+    fn picture(&self, state: &Erased) -> Scene {
+        self.scene(state.typed())
+    }
+
+    fn lacks(&self, state: &Erased) -> Vec<String> {
+        self.evidence(state.typed())
+    }
+
+    fn property_names(&self) -> Vec<(Expectation, &'static str)> {
+        self.properties().iter().map(|one| (one.expectation.clone(), one.name)).collect()
+    }
+
+    fn meets(&self, index: usize, state: &Erased) -> bool {
+        (self.properties()[index].condition)(self, state.typed())
+    }
 }
 
-impl Model for ErasedModel {
+impl Model for KraftModel {
     type State = Erased;
     type Action = Erased;
 
     fn init_states(&self) -> Vec<Erased> {
-        self.0.starts()
+        let name = self.inner.title();
+        let known = about(name).unwrap_or_default();
+        let text = format!("{name}: {}\n\nAt first: {}", known.subject, known.first_state);
+        let captioned = |state| Erased { caption: Caption::Text(text.as_str().into()), ..state };
+        self.inner.starts().into_iter().map(captioned).collect()
     }
 
     fn actions(&self, state: &Erased, actions: &mut Vec<Erased>) {
-        self.0.possible(state, actions);
+        self.inner.possible(state, actions);
+        let caption = Caption::From(Arc::new(state.clone()));
+        actions.iter_mut().for_each(|action| action.caption = caption.clone());
     }
 
     fn next_state(&self, state: &Erased, action: Erased) -> Option<Erased> {
-        self.0.after(state, &action)
+        self.inner.after(state, &action)
     }
 
     fn within_boundary(&self, state: &Erased) -> bool {
-        self.0.is_within(state)
+        self.inner.is_within(state)
+    }
+
+    fn format_action(&self, action: &Erased) -> String {
+        let step = match &action.caption {
+            Caption::From(before) => self.format_step(before, action.clone()),
+            Caption::None | Caption::Text(_) => None,
+        };
+        let sentence = step.as_deref().and_then(|step| step.lines().next());
+        sentence.map_or_else(|| format!("{action:?}"), str::to_owned)
     }
 
     fn format_step(&self, before: &Erased, action: Erased) -> Option<String> {
-        let after = self.0.after(before, &action)?;
-        let text = self.0.describe(before, &action, &after);
-        Some(format!("{text}\n\n{after:#?}"))
+        let after = self.inner.after(before, &action)?;
+        let mut lines = vec![self.inner.describe(before, &action, &after)];
+        if let Some(property) = self.inner.violated(&after) {
+            lines.push(format!("\nviolated: {property}"));
+            lines.extend(self.inner.lacks(&after));
+        }
+        Some(lines.join("\n"))
     }
 
-    /// One property for all invariants of the inner model. Stateright calls properties with the
-    /// model that it serves, so the inner model's own properties have the wrong type.
+    fn as_svg(&self, path: Path<Erased, Erased>) -> Option<String> {
+        let start = path.clone().into_states().into_iter().next()?;
+        Some(self.draw?(&self.frames(&start, &path.into_actions())))
+    }
+
     fn properties(&self) -> Vec<Property<Self>> {
-        vec![Property::always("every invariant holds", |model: &ErasedModel, state| {
-            model.0.violated(state).is_none()
-        })]
+        let names = self.inner.property_names();
+        assert!(names.len() <= CONDITIONS.len(), "CONDITIONS needs more numbers");
+        let property = |((expectation, name), condition)| Property { expectation, name, condition };
+        names.into_iter().zip(CONDITIONS.iter().copied()).map(property).collect()
     }
 }
+
+macro_rules! conditions {
+    ($($index:literal)*) => { &[$(|model, state| model.inner.meets($index, state)),*] };
+}
+
+/// Stateright takes a plain function for each property, which cannot carry a number. So here is one for each number.
+const CONDITIONS: &[fn(&KraftModel, &Erased) -> bool] = conditions!(
+    0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 25 26 27 28 29 30 31
+    32 33 34 35 36 37 38 39 40 41 42 43 44 45 46 47 48 49 50 51 52 53 54 55 56 57 58 59 60 61 62 63
+);

@@ -84,11 +84,6 @@ pub(crate) fn after_given<A>(prelude: &[A]) -> String {
     }
 }
 
-/// The first step of a counterexample, behind the given ones that have led to its state.
-pub(crate) fn behind_given(prelude: impl Iterator<Item = String>, step: String) -> String {
-    prelude.map(|given| format!("(given) {given}\n")).chain([step]).collect()
-}
-
 /// The end of a model's bounds: nothing for the newest format level, which a new release changes.
 pub(crate) fn old_level(level: kraft_model::metadata::FormatLevel) -> String {
     let is_newest = level == kraft_model::metadata::FormatLevel::NEWEST;

@@ -8,10 +8,11 @@
 //!
 //! A model runs the same machine as the node, with [`Mutated`] as its rules, over a modelled disk
 //! and network. [`models`] lists the configurations that must hold. [`mutations`] lists the known
-//! bugs, each with the configuration that must find it.
+//! bugs, each with the configuration that must find it. [`durability`] asks the same machines what a topic's settings withstand.
 
 #![warn(unreachable_pub)]
 
+mod about;
 pub mod balancer;
 pub mod broker;
 mod charges;
@@ -22,6 +23,7 @@ pub mod controller;
 mod count;
 mod counterexample;
 pub mod damage;
+pub mod durability;
 mod erased;
 mod explore;
 mod explorer;
@@ -45,6 +47,7 @@ pub mod quorum;
 pub mod quorum_abstract;
 mod replay;
 pub mod replica;
+pub mod scene;
 pub mod schemas;
 mod search;
 pub mod share;
@@ -55,8 +58,10 @@ mod stuck;
 pub mod transactions;
 mod value;
 
+pub use about::{About, about};
 pub use count::{Count, Projected, count};
 pub use counterexample::{Counterexample, Step};
+pub use erased::Draw;
 pub use explore::{explore, explore_within};
 pub use explorer::serve;
 pub use first_steps::{first_difference, first_steps};
@@ -71,6 +76,9 @@ use std::hash::Hash;
 use std::net::SocketAddr;
 
 use kraft_model::{Bug, Rules};
+
+use erased::KraftModel;
+use scene::Scene;
 
 /// The rules with at most one bug.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -113,6 +121,21 @@ pub trait Checked:
         action: &Self::Action,
         after: &Self::State,
     ) -> String;
+
+    /// The steps that have led to the initial state, in words.
+    fn given_steps(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// The nodes of a state, for its picture.
+    fn scene(&self, _: &Self::State) -> Scene {
+        Scene::default()
+    }
+
+    /// Sentences that say who lacks what, for the last state of a counterexample.
+    fn evidence(&self, _: &Self::State) -> Vec<String> {
+        Vec::new()
+    }
 
     /// The kind of an action, for counting.
     fn kind_of(&self, _: &Self::State, action: &Self::Action) -> String {
@@ -161,6 +184,19 @@ pub struct Subject {
     pub replay: fn(&[String]) -> Replayed,
     /// Counts its first steps.
     pub first_steps: fn() -> Vec<String>,
+    erased: fn() -> KraftModel,
+}
+
+impl Subject {
+    /// The names of the conditions that every state must meet.
+    pub fn invariants(&self) -> Vec<&'static str> {
+        (self.erased)().invariants()
+    }
+
+    /// Serves stateright's Explorer, with a picture of the way to each state.
+    pub fn serve_with_picture(&self, address: SocketAddr, draw: Draw) {
+        explorer::serve_erased((self.erased)(), address, Some(draw));
+    }
 }
 
 macro_rules! subject {
@@ -170,6 +206,7 @@ macro_rules! subject {
             serve: |address| $crate::serve(&$model, address),
             replay: |actions| $crate::replay(&$model, actions),
             first_steps: || $crate::first_steps(&$model),
+            erased: || $crate::KraftModel::of(&$model),
         }
     };
 }
@@ -217,6 +254,9 @@ pub struct Mutation {
     /// Explores the configuration with the bug. [`Outcome::violation`] is the shortest
     /// counterexample.
     pub search: fn(&SearchLimits) -> Outcome,
+    /// Explores the same configuration without the bug. A violation there would make that of `search` worthless.
+    pub search_without_bug: fn(&SearchLimits) -> Outcome,
+    pub subject_without_bug: Subject,
 }
 
 /// Searches breadth first if the bug must violate an invariant, because with the bug there may be
@@ -228,15 +268,17 @@ fn search_for<M: Checked>(model: &M, expected: Expected, limits: &SearchLimits) 
     }
 }
 
-/// The [`Mutation`] for a model whose rules inject the bug.
+/// The [`Mutation`] for a model whose rules inject the bug, and the same model without it.
 macro_rules! mutated {
-    ($bug:ident, $expected:ident, $model:expr) => {
+    ($bug:ident, $expected:ident, $model:expr, $sound:expr) => {
         $crate::Mutation {
             bug: kraft_model::Bug::$bug,
             expected: $crate::Expected::$expected,
             model: $crate::Checked::name(&$model),
             subject: $crate::subject!($model),
             search: |limits| $crate::search_for(&$model, $crate::Expected::$expected, limits),
+            search_without_bug: |limits| $crate::explore_within(&$sound, limits),
+            subject_without_bug: $crate::subject!($sound),
         }
     };
 }
@@ -255,7 +297,8 @@ macro_rules! mutation {
                 let mut model = $model;
                 model.rules = $crate::Mutated(Some(kraft_model::Bug::$bug));
                 model
-            }
+            },
+            const { $model }
         )
     };
 }

@@ -2,7 +2,8 @@
 
 use stateright::{Model, Path};
 
-use super::erased::{Erased, ErasedModel};
+use super::erased::{Erased, KraftModel};
+use super::scene::Frame;
 use super::{Checked, Step};
 
 /// The result of a replay.
@@ -13,6 +14,12 @@ pub struct Replayed {
     pub end: End,
     /// The path of the last state in stateright's Explorer.
     pub page: String,
+    /// The steps that have led to the model's first state.
+    pub given: Vec<String>,
+    /// The first state, and the state after each step.
+    pub frames: Vec<Frame>,
+    /// Who lacks what in the last state.
+    pub evidence: Vec<String>,
 }
 
 /// How a replay ends.
@@ -29,10 +36,10 @@ pub enum End {
 /// Runs these actions, written as in [`Step::action`]. If the model has several initial states, it
 /// begins in the one that allows the most actions.
 pub fn replay<M: Checked>(model: &M, actions: &[String]) -> Replayed {
-    replay_erased(&ErasedModel::of(model), actions)
+    replay_erased(&KraftModel::of(model), actions)
 }
 
-fn replay_erased(model: &ErasedModel, actions: &[String]) -> Replayed {
+fn replay_erased(model: &KraftModel, actions: &[String]) -> Replayed {
     let runs = model.init_states().into_iter().map(|start| possible(model, start, actions));
     // The first of equals: `max_by_key` would take the last.
     let longest = runs.reduce(|one, other| if other.1.len() > one.1.len() { other } else { one });
@@ -41,22 +48,30 @@ fn replay_erased(model: &ErasedModel, actions: &[String]) -> Replayed {
     let mut steps = Vec::with_capacity(taken.len());
     for action in &taken {
         let Some(after) = model.next_state(&state, action.clone()) else { break };
-        let text = model.0.describe(&state, action, &after);
+        let text = model.inner.describe(&state, action, &after);
         steps.push(Step { action: format!("{action:?}"), text });
         state = after;
     }
-    let end = match model.0.violated(&state) {
+    let end = match model.inner.violated(&state) {
         _ if taken.len() < actions.len() => End::Impossible,
-        Some(property) => End::Violated { property, rule: model.0.rule(property) },
+        Some(property) => End::Violated { property, rule: model.inner.rule(property) },
         None => End::Holds,
     };
+    let frames = model.frames(&start, &taken);
     let path = Path::from_actions(model, start, &taken).map(|path| path.encode(model));
     let page = format!("/#/steps/{}", path.unwrap_or_default());
-    Replayed { steps, end, page }
+    Replayed {
+        steps,
+        end,
+        page,
+        given: model.inner.given(),
+        frames,
+        evidence: model.inner.lacks(&state),
+    }
 }
 
 /// The actions that are possible from `start` on, up to the first that is not.
-fn possible(model: &ErasedModel, start: Erased, wanted: &[String]) -> (Erased, Vec<Erased>) {
+fn possible(model: &KraftModel, start: Erased, wanted: &[String]) -> (Erased, Vec<Erased>) {
     let mut taken = Vec::new();
     let mut state = start.clone();
     for wanted in wanted {

@@ -10,6 +10,7 @@ mod damage;
 mod differing_files;
 mod disks;
 mod docker_api;
+mod durability;
 mod failover;
 mod features;
 mod fixtures;

@@ -15,14 +15,21 @@ const LAYERS: &[&[&str]] = &[
     &["kraft-controller", "kraft-fuzz"],
     &["kraft-broker", "kraft-admin"],
     &["kraft-node", "kraft-local", "kraft-verdict"],
-    &["kraft-simulation", "kraft-crash", "kraft-docker", "kraft-page", "kraft-tools"],
+    &[
+        "kraft-simulation",
+        "kraft-crash",
+        "kraft-docker",
+        "kraft-durability",
+        "kraft-page",
+        "kraft-tools",
+    ],
     &["kraft-commands"],
     &["kraft"],
 ];
 
 /// Crates that only some of those above them may use.
 const USERS: &[(&str, &[&str])] = &[
-    ("kraft-check", &["kraft-commands", "kraft-simulation"]),
+    ("kraft-check", &["kraft-commands", "kraft-durability", "kraft-simulation"]),
     ("kraft-protocol", &["kraft-node", "kraft-fuzz"]),
     ("kraft-broker", &["kraft-node"]),
     ("kraft-registry", &["kraft-node", "kraft-fuzz"]),
@@ -35,6 +42,7 @@ const USERS: &[(&str, &[&str])] = &[
             "kraft-admin",
             "kraft-local",
             "kraft-crash",
+            "kraft-durability",
             "kraft-page",
             "kraft-tools",
             "kraft-commands",

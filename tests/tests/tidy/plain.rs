@@ -2,9 +2,10 @@
 
 use super::sources;
 
-const PLAIN: [&str; 8] = [
+const PLAIN: [&str; 9] = [
     "cli/crash",
     "cli/docker",
+    "cli/durability",
     "cli/output",
     "cli/verdict",
     "node/isolation",

@@ -30,8 +30,7 @@ fn case(outcome: &Outcome) -> String {
     );
     let verdict = outcome.verdict_text();
     if !outcome.as_expected {
-        let counterexample =
-            if outcome.trace.is_empty() { String::new() } else { show::counterexample(outcome) };
+        let counterexample = show::counterexample(outcome);
         let (message, counterexample) = (escaped(&verdict), escaped(&counterexample));
         text += &format!("    <failure message=\"{message}\">{counterexample}</failure>\n");
     }
@@ -44,11 +43,19 @@ fn case(outcome: &Outcome) -> String {
 
 #[cfg(test)]
 mod tests {
+    use super::super::explanation::Explanation;
     use super::super::outcome::Verdict;
     use super::*;
 
     fn outcome(as_expected: bool) -> Outcome {
+        let mut replayed = (kraft_check::models()[0].subject.replay)(&[]);
+        replayed
+            .steps
+            .push(kraft_check::Step { action: String::new(), text: "node 1 \"votes\"".to_owned() });
         Outcome {
+            about: "",
+            invariants: Vec::new(),
+            explanation: (!as_expected).then(|| Explanation::new("quorum", None, &replayed)),
             model: "quorum".to_owned(),
             bounds: "3 voters".to_owned(),
             tier: Some("quick"),
@@ -63,7 +70,7 @@ mod tests {
             missed: Vec::new(),
             violated: (!as_expected).then_some("one <leader> & no more"),
             rule: None,
-            trace: if as_expected { Vec::new() } else { vec!["node 1 \"votes\"".to_owned()] },
+            trace: Vec::new(),
             actions: Vec::new(),
             first_steps: Vec::new(),
             as_expected,

@@ -1,7 +1,9 @@
 //! `kraft check`: checks the models, and lets them find injected bugs.
 
+mod explanation;
 mod explorer;
 mod junit;
+mod list;
 mod outcome;
 mod replay;
 mod run;
@@ -10,18 +12,22 @@ mod show;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-use kraft_check::{Configuration, Expected, Mutation, Tier};
+use explanation::Explanation;
+use kraft_check::{Configuration, Mutation, Tier};
 use kraft_model::Bug;
-use kraft_output::{Context, Failure, OutputArgs, table};
+use kraft_output::{Context, Failure, OutputArgs};
 use outcome::Outcome;
 use replay::Recorded;
-use serde::Serialize;
 
 /// Check the protocol exhaustively within bounds: all orders of events, with crashes and lost
 /// messages
 ///
-/// JSON: [{model, bounds, tier, mutation, unique, generated, depth, seconds, collision_chance,
-/// verdict, reached, missed, violated, rule, trace, actions, first_steps}]. 'verdict' is holds, violated,
+/// kraft check --list; kraft check replica; kraft check --mutate join-below-high-watermark. For the
+/// settings of your own topics, see 'kraft durability'.
+///
+/// JSON: [{model, about, invariants, bounds, tier, mutation, unique, generated, depth, seconds, collision_chance,
+/// verdict, reached, missed, violated, rule, trace, actions, first_steps, explanation: {broken_rule, given,
+/// first_state, evidence}}]. 'verdict' is holds, violated,
 /// vacuous (a required state was not reached) or unfinished. The exit code is 3 if an invariant is
 /// violated or a model is vacuous or unfinished; with --mutate if the result for a bug is not the expected one.
 #[derive(Debug, clap::Args)]
@@ -29,13 +35,13 @@ pub struct CheckArgs {
     /// The models to check, or with --mutate those that must find the bug [default: all of the
     /// tier]
     models: Vec<String>,
-    /// List the models and the mutations with their bounds
+    /// List the families of models, or the models and bugs with the given names. JSON has all, with their bounds
     #[arg(long)]
     list: bool,
     /// The models to check: quick takes about six minutes on two cores, full up to an hour, deep
-    /// many hours
-    #[arg(long, value_enum, default_value_t = TierArg::Quick)]
-    tier: TierArg,
+    /// many hours [default: quick, and all with --list]
+    #[arg(long, value_enum)]
+    tier: Option<TierArg>,
     /// Stop a model after about this number of generated states
     #[arg(long, value_name = "STATES")]
     states: Option<usize>,
@@ -45,16 +51,23 @@ pub struct CheckArgs {
     /// Inject one bug into the protocol, or each bug in turn: the checker must find it
     #[arg(long, value_name = "NAME|all")]
     mutate: Option<String>,
+    /// Explore the configurations of --mutate without their bugs: each must hold. 'all' leaves out
+    /// those that are listed as models
+    #[arg(long, requires = "mutate", conflicts_with = "explore")]
+    without_bug: bool,
     /// Also write a report to this file: JUnit XML if the name ends in .xml, otherwise JSON
     #[arg(long, value_name = "FILE")]
     report: Option<PathBuf>,
-    /// Replay the counterexamples in a JSON report instead of searching. The exit code is 0 if all
+    /// Also write one HTML file, with a picture of each counterexample
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["list", "explore"])]
+    report_html: Option<PathBuf>,
+    /// Replay the counterexamples in a JSON report, or those of the named models, instead of searching. The exit code is 0 if all
     /// of them still violate their invariants, otherwise 1
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["models", "mutate", "report", "list"])]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["mutate", "report", "list"])]
     replay: Option<PathBuf>,
     /// Explore the states of one model in a browser instead of checking it. With --replay it begins
-    /// at the end of the counterexample
-    #[arg(long, value_name = "ADDRESS", conflicts_with_all = ["report", "list"])]
+    /// at the end of the first counterexample
+    #[arg(long, value_name = "ADDRESS", value_parser = explorer::address, conflicts_with_all = ["report", "list"])]
     explore: Option<SocketAddr>,
     #[command(flatten)]
     output: OutputArgs,
@@ -79,12 +92,23 @@ impl From<TierArg> for Tier {
 
 pub fn run(args: &CheckArgs) -> Result<(), Failure> {
     if args.list {
-        return args.output.answer(&list(), |all| list_table(all));
+        let bug = args.mutate.iter().filter(|name| *name != "all");
+        let names = Vec::from_iter(args.models.iter().chain(bug).cloned());
+        let chosen = list::chosen(&names, args.tier.map_or(Tier::Deep, Tier::from))?;
+        return args.output.answer(&chosen, |all| {
+            match names.is_empty() && args.mutate.is_none() {
+                true => list::overview(all),
+                false => list::details(all, &names),
+            }
+        });
     }
     if let Some(file) = &args.replay {
         return replay(args, file);
     }
     let jobs: Vec<run::Job> = match &args.mutate {
+        Some(name) if args.without_bug => {
+            run::Job::without_bugs(mutations(name, &args.models)?, name == "all")
+        }
         Some(name) => mutations(name, &args.models)?.into_iter().map(run::Job::from).collect(),
         None => configurations(args)?.into_iter().map(run::Job::from).collect(),
     };
@@ -99,6 +123,9 @@ pub fn run(args: &CheckArgs) -> Result<(), Failure> {
         }
         report(path, &outcomes)
     });
+    let explained = outcomes.iter().flat_map(|outcome| &outcome.explanation);
+    let written =
+        written.and(write_page(args, || explanation::page(&show::summary(&outcomes), explained)));
     // A long search is not lost with its report.
     args.output.answer(&outcomes, |outcomes| show::outcomes(outcomes))?;
     written?;
@@ -119,51 +146,24 @@ fn report(path: &Path, outcomes: &[Outcome]) -> Result<(), Failure> {
     std::fs::write(path, text).doing(|| format!("cannot write {}", path.display()))
 }
 
+fn write_page(args: &CheckArgs, page: impl FnOnce() -> String) -> Result<(), Failure> {
+    let Some(path) = &args.report_html else { return Ok(()) };
+    std::fs::write(path, page()).doing(|| format!("cannot write {}", path.display()))
+}
+
 fn replay(args: &CheckArgs, file: &Path) -> Result<(), Failure> {
-    let recorded = replay::read(file)?;
+    let recorded = replay::read(file, &args.models)?;
     if let Some(address) = args.explore {
         return replay::explore(&recorded, address);
     }
     let replays: Vec<_> = recorded.into_iter().map(Recorded::replay).collect::<Result<_, _>>()?;
-    args.output.answer(&replays, |replays| show::replays(replays))?;
+    let explained = || replays.iter().map(|replay| &replay.explanation);
+    args.output.answer(&replays, |_| explained().map(Explanation::text).collect())?;
+    write_page(args, || explanation::page("", explained()))?;
     match replays.iter().all(|replay| replay.reproduced) {
         true => Ok(()),
         false => Err(Failure::new("a counterexample cannot be reproduced")),
     }
-}
-
-#[derive(Clone, Debug, Serialize)]
-struct Listed {
-    name: &'static str,
-    kind: String,
-    judge: &'static str,
-    bounds: String,
-}
-
-fn list() -> Vec<Listed> {
-    let models = kraft_check::models().into_iter().map(|model| Listed {
-        name: model.name,
-        kind: format!("model, {}", model.tier.name()),
-        judge: model.name,
-        bounds: (model.subject.bounds)(),
-    });
-    let mutations = kraft_check::mutations().into_iter().map(|mutation| Listed {
-        name: mutation.bug.name(),
-        kind: match mutation.expected {
-            Expected::Killed => "mutation, must be found".to_owned(),
-            Expected::Survives => "mutation, violates nothing".to_owned(),
-        },
-        judge: mutation.model,
-        bounds: (mutation.subject.bounds)(),
-    });
-    models.chain(mutations).collect()
-}
-
-fn list_table(all: &[Listed]) -> String {
-    let row = |it: &Listed| {
-        vec![it.name.to_owned(), it.kind.clone(), it.judge.to_owned(), it.bounds.clone()]
-    };
-    table(&["name", "kind", "model", "bounds"], all.iter().map(row))
 }
 
 /// The named models of any tier, or all models up to the tier.
@@ -172,11 +172,17 @@ fn configurations(args: &CheckArgs) -> Result<Vec<Configuration>, Failure> {
     if let Some(unknown) =
         args.models.iter().find(|name| all.iter().all(|model| model.name != **name))
     {
-        let names: Vec<_> = all.iter().map(|model| model.name).collect();
-        return Err(Failure::usage(format!("there is no model '{unknown}'"))
-            .next(format!("they are: {}", names.join(", "))));
+        if Bug::ALL.iter().any(|bug| bug.name() == unknown) {
+            return Err(Failure::usage(format!("there is no model '{unknown}', but such a bug"))
+                .next(format!("search for it: kraft check --mutate {unknown}")));
+        }
+        return Err(list::unknown(
+            "model",
+            unknown,
+            &Vec::from_iter(all.iter().map(|model| model.name)),
+        ));
     }
-    let tier = Tier::from(args.tier);
+    let tier = args.tier.map_or(Tier::Quick, Tier::from);
     let is_wanted = |model: &Configuration| match args.models.is_empty() {
         true => model.tier <= tier,
         false => args.models.iter().any(|name| name == model.name),
@@ -200,9 +206,10 @@ fn mutations(asked: &str, models: &[String]) -> Result<Vec<Mutation>, Failure> {
         } else if Bug::ALL.iter().any(|bug| bug.name() == asked) {
             Failure::usage(format!("no model searches for the mutation '{asked}'"))
                 .next(format!("simulate clusters with it: kraft sim --mutate {asked}"))
+        } else if asked == "all" {
+            list::unknown("search for a bug in a model", &models.join(" "), &judges)
         } else {
-            Failure::usage(format!("there is no mutation '{asked}' for these models"))
-                .next(format!("they are: {}", names.join(", ")))
+            list::unknown("mutation", asked, &names)
         });
     }
     Ok(chosen)
@@ -227,9 +234,10 @@ mod tests {
         for bug in ["successor-unflushed", "deletion-hides-rollback"] {
             let searches = mutations(bug, &[]).expect("a model searches for the bug");
             let jobs: Vec<_> = searches.into_iter().map(run::Job::from).collect();
-            let trace = run::all(&jobs, 1, usize::MAX).remove(0).trace;
-            let given: Vec<_> = trace.iter().map(|step| step.starts_with("(given) ")).collect();
-            assert!(given[0] && !given[1..].contains(&true), "{trace:?}");
+            let text = show::outcomes(&run::all(&jobs, 1, usize::MAX));
+            let places = ["The bug breaks", "\nBefore: ", "\nAt first: ", "\n   1  "]
+                .map(|part| text.find(part));
+            assert!(places[0].is_some() && places.is_sorted(), "{text}");
         }
     }
 

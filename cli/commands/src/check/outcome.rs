@@ -1,12 +1,17 @@
 //! The result of checking one model.
 
-use kraft_check::{Counterexample, Outcome as Explored};
+use kraft_check::{Counterexample, Outcome as Explored, Subject, about};
 use serde::Serialize;
+
+use super::explanation::Explanation;
 
 /// One model's result.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Outcome {
     pub model: String,
+    pub about: &'static str,
+    /// The conditions that each visited state was checked for.
+    pub invariants: Vec<&'static str>,
     pub bounds: String,
     /// The tier of the model: quick, full or deep. `None` for a mutation.
     pub tier: Option<&'static str>,
@@ -29,6 +34,7 @@ pub(super) struct Outcome {
     pub actions: Vec<String>,
     /// The behaviour in the first steps of a quick model, in numbers, for a report.
     pub first_steps: Vec<String>,
+    pub explanation: Option<Explanation>,
     /// Whether the verdict is the expected one.
     pub as_expected: bool,
 }
@@ -45,6 +51,7 @@ pub(super) enum Verdict {
 impl Outcome {
     pub(super) fn new(
         model: &str,
+        subject: &Subject,
         tier: Option<&'static str>,
         mutation: Option<&'static str>,
         explored: &Explored,
@@ -53,7 +60,7 @@ impl Outcome {
         let verdict = match (&explored.violation, explored.complete) {
             (Some(_), _) => Verdict::Violated,
             (None, false) => Verdict::Unfinished,
-            (None, true) if explored.holds() || mutation.is_some() => Verdict::Holds,
+            (None, true) if explored.holds() || tier.is_none() => Verdict::Holds,
             (None, true) => Verdict::Vacuous,
         };
         let names = |reached: bool| {
@@ -62,7 +69,12 @@ impl Outcome {
         };
         let violation: Option<&Counterexample> = explored.violation.as_ref();
         let steps = violation.map_or(&[][..], |violation| &violation.steps);
+        let actions = Vec::from_iter(steps.iter().map(|step| step.action.clone()));
         Outcome {
+            about: about(model).unwrap_or_default().subject,
+            invariants: subject.invariants(),
+            explanation: violation
+                .map(|_| Explanation::new(model, mutation, &(subject.replay)(&actions))),
             model: model.to_owned(),
             bounds: explored.bounds.clone(),
             tier,
@@ -78,7 +90,7 @@ impl Outcome {
             violated: violation.map(|violation| violation.property),
             rule: violation.map(|violation| violation.rule),
             trace: steps.iter().map(|step| step.text.clone()).collect(),
-            actions: steps.iter().map(|step| step.action.clone()).collect(),
+            actions,
             first_steps: Vec::new(),
             as_expected,
         }

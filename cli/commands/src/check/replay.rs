@@ -5,9 +5,10 @@ use std::path::Path;
 
 use kraft_check::{End, Replayed, Subject};
 use kraft_formats::input::{FileLimit, read_text};
-use kraft_output::{Context, Failure};
+use kraft_output::{Context, Failure, notice};
 use serde::{Deserialize, Serialize};
 
+use super::explanation::Explanation;
 use super::explorer;
 
 /// A violation in a report.
@@ -31,12 +32,13 @@ pub(super) struct Replay {
     /// The first step that is no longer possible.
     pub lost_at: Option<usize>,
     pub trace: Vec<String>,
+    pub explanation: Explanation,
     /// Whether it violates the same invariant as in the report.
     pub reproduced: bool,
 }
 
-/// The violations of a report.
-pub(super) fn read(file: &Path) -> Result<Vec<Recorded>, Failure> {
+/// The violations of a report: those of `models`, if any are named.
+pub(super) fn read(file: &Path, models: &[String]) -> Result<Vec<Recorded>, Failure> {
     let text =
         read_text(file, FileLimit::LISTS).doing(|| format!("cannot read {}", file.display()))?;
     let mut recorded: Vec<Recorded> = serde_json::from_str(&text).map_err(|error| {
@@ -47,16 +49,25 @@ pub(super) fn read(file: &Path) -> Result<Vec<Recorded>, Failure> {
     if recorded.is_empty() {
         return Err(Failure::new(format!("{} has no violation to replay", file.display())));
     }
+    if let Some(absent) = models.iter().find(|name| recorded.iter().all(|one| one.model != **name))
+    {
+        return Err(Failure::usage(format!("{} has no violation of '{absent}'", file.display()))
+            .next(format!("name no model, or one such as {}", recorded[0].model)));
+    }
+    recorded.retain(|one| models.is_empty() || models.contains(&one.model));
     Ok(recorded)
 }
 
-/// Opens the Explorer at the end of the only counterexample.
+/// Opens the Explorer at the end of the first counterexample.
 pub(super) fn explore(recorded: &[Recorded], address: SocketAddr) -> Result<(), Failure> {
-    let [one] = recorded else {
-        return Err(Failure::usage("the Explorer shows one counterexample at a time")
-            .because(format!("this report has {}", recorded.len()))
-            .next("write a report of one model with --report"));
-    };
+    let one = &recorded[0];
+    if let Some(other) = recorded.get(1) {
+        let count = recorded.len();
+        notice(&format!(
+            "this is the first of {count} counterexamples; the name of a model, such as {}, chooses another",
+            other.model
+        ));
+    }
     let subject = one.subject()?;
     let page = (subject.replay)(&one.actions).page;
     explorer::serve(subject, &one.model, &page, address)
@@ -82,7 +93,9 @@ impl Recorded {
     }
 
     pub(super) fn replay(self) -> Result<Replay, Failure> {
-        let Replayed { steps, end, .. } = (self.subject()?.replay)(&self.actions);
+        let replayed = (self.subject()?.replay)(&self.actions);
+        let explanation = Explanation::new(&self.model, self.mutation.as_deref(), &replayed);
+        let Replayed { steps, end, .. } = replayed;
         let (violated, rule) = match end {
             End::Violated { property, rule } => (Some(property), Some(rule)),
             End::Holds | End::Impossible => (None, None),
@@ -90,6 +103,7 @@ impl Recorded {
         Ok(Replay {
             violated,
             rule,
+            explanation,
             lost_at: (end == End::Impossible).then_some(steps.len() + 1),
             trace: steps.into_iter().map(|step| step.text).collect(),
             reproduced: violated == self.violated.as_deref(),

@@ -39,13 +39,39 @@ impl From<Configuration> for Job {
 
 impl From<Mutation> for Job {
     fn from(it: Mutation) -> Job {
-        let Mutation { bug, expected, model, subject, search } = it;
+        let Mutation { bug, expected, model, subject, search, .. } = it;
         let mutation = Some(bug.name());
         Job { model, tier: None, mutation, subject, explore: search, expected: Some(expected) }
     }
 }
 
 impl Job {
+    /// One job for each different configuration of these mutations, with the shipped rules.
+    pub(super) fn without_bugs(mutations: Vec<Mutation>, skips_models: bool) -> Vec<Job> {
+        let configuration =
+            |name, subject: &Subject| (name, (subject.bounds)(), subject.invariants());
+        let models = kraft_check::models().into_iter().filter(|_| skips_models);
+        let mut known =
+            Vec::from_iter(models.map(|model| configuration(model.name, &model.subject)));
+        let mut jobs = Vec::new();
+        for Mutation { model, subject_without_bug: subject, search_without_bug: explore, .. } in
+            mutations
+        {
+            if !known.contains(&configuration(model, &subject)) {
+                known.push(configuration(model, &subject));
+                jobs.push(Job {
+                    model,
+                    tier: None,
+                    mutation: None,
+                    subject,
+                    explore,
+                    expected: Some(Expected::Survives),
+                });
+            }
+        }
+        jobs
+    }
+
     fn run(&self, budget: &SearchLimits) -> Outcome {
         let explored = (self.explore)(budget);
         let caught = explored.violation.is_some();
@@ -54,7 +80,7 @@ impl Job {
             Some(Expected::Killed) => caught,
             Some(Expected::Survives) => !caught && explored.complete,
         };
-        Outcome::new(self.model, self.tier, self.mutation, &explored, as_expected)
+        Outcome::new(self.model, &self.subject, self.tier, self.mutation, &explored, as_expected)
     }
 
     /// Counts the first steps, if this is a model that runs on every commit.

@@ -77,7 +77,7 @@ fn codec() -> impl clap::builder::TypedValueParser<Value = Codec> {
 }
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
-enum AcksArg {
+pub(crate) enum AcksArg {
     #[value(name = "0", alias = "none")]
     None,
     #[value(name = "1", alias = "leader")]

@@ -1,6 +1,7 @@
 //! The model's name, its bounds and its steps in words.
 
 use crate::Checked;
+use crate::scene::Scene;
 
 use super::config::ClusterModel;
 use super::state::{BROKERS, Budget, State};
@@ -28,6 +29,14 @@ impl Checked for ClusterModel {
 
     fn describe_step(&self, before: &State, action: &Action, after: &State) -> String {
         describe::step(self, before, *action, after)
+    }
+
+    fn scene(&self, state: &State) -> Scene {
+        describe::scene(state)
+    }
+
+    fn evidence(&self, state: &State) -> Vec<String> {
+        describe::evidence(state)
     }
 
     fn rule_of(&self, property: &str) -> &'static str {

@@ -2,7 +2,11 @@
 
 use std::fmt::Write;
 
-use kraft_model::metadata::{Image, Record};
+use kraft_model::invariant::replica::electable;
+use kraft_model::metadata::Record;
+use kraft_model::{ErrorCode, NodeId};
+
+use crate::scene::{Node, Scene, lacking};
 
 use super::config::ClusterModel;
 use super::quorum::Receiver;
@@ -12,28 +16,18 @@ use super::{Action, COUNTED, DECIDED, METADATA, NO_VIOLATION, PREVIOUS_EPOCH};
 /// The action, and a line for each part of the state that has changed.
 pub(super) fn step(model: &ClusterModel, before: &State, action: Action, after: &State) -> String {
     let mut text = sentence(model, before, action);
+    text += &scene(after).changes_since(&scene(before));
     for index in 0..BROKERS {
-        let (was, now) = (broker(before, index), broker(after, index));
-        if was != now {
-            let _ = write!(text, "\nbroker {index}: {was} -> {now}");
+        let now = alteration(after, index);
+        if let Some(now) = now.filter(|now| alteration(before, index).as_ref() != Some(now)) {
+            let _ = write!(text, "\nthe AlterPartition of broker {index} {now}");
         }
-        let (was, now) = (alteration(before, index), alteration(after, index));
-        if was != now {
-            let _ = write!(text, "\nAlterPartition of broker {index}: {was} -> {now}");
-        }
-    }
-    let (was, now) = (image(before.quorum.newest()), image(after.quorum.newest()));
-    if was != now {
-        let _ = write!(text, "\ncommitted: {was} -> {now}");
     }
     if before.quorum.pending != after.quorum.pending {
         let _ = write!(text, "\nnot committed: {}", pending(after));
     }
     if before.history.observed.acknowledged != after.history.observed.acknowledged {
         text.push_str("\nthe client receives an acknowledgement");
-    }
-    for violation in [after.history.metadata, after.history.violation].into_iter().flatten() {
-        let _ = write!(text, "\nviolated: {violation}");
     }
     text
 }
@@ -125,81 +119,54 @@ fn register_or_heartbeat(state: &State, index: usize, to: Receiver) -> String {
     }
 }
 
-fn broker(state: &State, index: usize) -> String {
-    let broker: &Broker = &state.brokers[index];
-    let records = broker.disk.map_or("none".to_owned(), |log| {
-        let record = |it: &kraft_model::replica::small_log::SmallRecord| {
-            format!("{}@{}", it.value, it.epoch)
-        };
-        format!("[{}]", log.records().iter().map(record).collect::<Vec<_>>().join(" "))
-    });
-    let life = match broker.stop {
-        None => format!("{:?}", broker.lifecycle.state()),
-        Some(_) => "down".to_owned(),
-    };
-    let Some(replica) = &broker.replica else { return format!("{life}, log {records}") };
-    let role = match (replica.is_leader(), replica.is_follower()) {
-        (true, _) => "leader",
-        (_, true) => "follower",
-        _ => "idle",
-    };
-    let isr = if replica.is_leader() { format!(" isr {:?}", replica.isr()) } else { String::new() };
-    format!(
-        "{life}, {role} epoch {}{isr} hw {} log {records}",
-        replica.leader_epoch(),
-        replica.high_watermark(),
-    )
+pub(super) fn scene(state: &State) -> Scene {
+    let image = state.quorum.newest();
+    let is_fenced = |&id: &NodeId| image.broker(id).is_none_or(|broker| broker.fenced);
+    let fenced = Vec::from_iter((0..BROKERS).map(node).filter(is_fenced));
+    let mut controller = Node::controller(partition(image), &fenced);
+    controller.facts.insert(1, format!("replicas {:?}", partition(image).replicas));
+    let brokers = (0..BROKERS).map(|index| broker(node(index), &state.brokers[index]));
+    Scene { nodes: brokers.chain([controller]).collect() }
 }
 
-fn alteration(state: &State, index: usize) -> String {
-    match state.alters[index].as_deref() {
-        None => "none".to_owned(),
-        Some(AlterMessage::Request { proposal, .. }) => {
-            format!(
-                "{:?} proposed in epochs {}/{}",
-                proposal.isr, proposal.leader_epoch, proposal.partition_epoch
-            )
-        }
-        Some(AlterMessage::AwaitingCommit { proposal, .. }) => {
-            format!("{:?} waits for its commit", proposal.isr)
-        }
-        Some(AlterMessage::Response { proposal, answer }) => match answer {
-            Err(error) => format!("refused, {error}"),
-            Ok(()) => format!("{:?} granted", proposal.isr),
-        },
+fn broker(id: NodeId, broker: &Broker) -> Node {
+    let mut shown = Node::broker(id, broker.replica.as_ref(), &broker.disk.unwrap_or_default());
+    shown.log = broker.disk.and(shown.log);
+    if broker.stop.is_some() {
+        return shown.with_fault(Some("down"));
     }
+    if broker.replica.is_none() {
+        let is_registered = broker.lifecycle.epoch().is_some();
+        shown.facts.push(if is_registered { "has no role" } else { "registers" }.to_owned());
+    }
+    shown.facts.extend(broker.lifecycle.wants_shutdown().then(|| "stopping".to_owned()));
+    shown
 }
 
-fn image(image: &Image) -> String {
-    let partition = partition(image);
-    let state_of = |index: usize| match image.broker(node(index)) {
-        None => "unregistered".to_owned(),
-        Some(broker) => {
-            let flag = match (broker.fenced, broker.in_controlled_shutdown) {
-                (true, _) => " fenced",
-                (_, true) => " stopping",
-                _ => "",
-            };
-            format!("{}{flag}", broker.epoch)
-        }
-    };
-    let brokers: Vec<_> = (0..BROKERS).map(state_of).collect();
-    let leader = partition.leader.map_or("none".to_owned(), |leader| leader.to_string());
-    let mut text = format!(
-        "leader {leader} epoch {}/{} replicas {:?} isr {:?}",
-        partition.leader_epoch, partition.partition_epoch, partition.replicas, partition.isr
-    );
-    for (name, nodes) in [
-        ("elr", &partition.elr),
-        ("adding", &partition.adding),
-        ("removing", &partition.removing),
-        ("last known", &partition.last_known_elr),
-    ] {
-        if !nodes.is_empty() {
-            let _ = write!(text, " {name} {nodes:?}");
-        }
+pub(super) fn evidence(state: &State) -> Vec<String> {
+    let (image, broker) = (state.quorum.newest(), |id: NodeId| &state.brokers[id.0 as usize]);
+    let mut members = electable(state.partition()).to_vec();
+    members.retain(|&id| broker(id).is_as_registered(image.broker(id).map(|known| known.epoch)));
+    let log_of = |id| broker(id).disk.unwrap_or_default();
+    let sentences = lacking(&state.history.observed, &members, &log_of);
+    if !sentences.is_empty() {
+        return sentences;
     }
-    format!("{text} brokers [{}]", brokers.join(", "))
+    let broken = [state.history.metadata, state.history.violation].into_iter().flatten();
+    broken.map(|condition| format!("this check fails: {condition}")).collect()
+}
+
+/// What the controller has made of a broker's AlterPartition. The broker's own line shows the proposal.
+fn alteration(state: &State, index: usize) -> Option<String> {
+    match state.alters[index].as_deref()? {
+        AlterMessage::Request { .. } => None,
+        AlterMessage::AwaitingCommit { .. } => Some("waits for its commit".to_owned()),
+        AlterMessage::Response { answer, .. } => Some(match answer {
+            Ok(()) => "is granted".to_owned(),
+            Err(ErrorCode::NewLeaderElected) => "is granted, and another broker leads".to_owned(),
+            Err(error) => format!("is refused with {error}"),
+        }),
+    }
 }
 
 fn pending(state: &State) -> String {

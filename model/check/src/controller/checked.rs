@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use crate::Checked;
+use crate::scene::Scene;
 
 use super::config::ControllerModel;
 use super::data::BROKERS;
@@ -49,6 +50,14 @@ impl Checked for ControllerModel {
 
     fn describe_step(&self, before: &State, action: &Action, after: &State) -> String {
         describe::step(self, before, *action, after)
+    }
+
+    fn scene(&self, state: &State) -> Scene {
+        describe::scene(self, state)
+    }
+
+    fn evidence(&self, state: &State) -> Vec<String> {
+        describe::evidence(self, state)
     }
 
     fn rule_of(&self, property: &str) -> &'static str {

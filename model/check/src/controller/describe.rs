@@ -3,12 +3,14 @@
 use std::fmt::Write;
 
 use kraft_model::NodeId;
+use kraft_model::invariant::replica::electable;
 use kraft_model::metadata::{Broker, Image, Partition};
 
 use super::actions::Action;
 use super::config::ControllerModel;
 use super::data::{BROKERS, node};
 use super::state::{Proposal, State, Stop};
+use crate::scene::{Node, Scene, named};
 
 /// The action, and a line for each part of the state that has changed.
 pub(super) fn step(
@@ -55,6 +57,48 @@ pub(super) fn step(
         text.push_str("\nthe leader receives the response");
     }
     text
+}
+
+pub(super) fn scene(model: &ControllerModel, state: &State) -> Scene {
+    let broker = |index: usize| {
+        let complete =
+            (0..model.partitions()).filter(|&at| state.data[at].holders().contains(&node(index)));
+        let held = complete.map(|at| format!("has all of {}", partition_name(model, at)));
+        Node {
+            name: format!("broker {}", node(index)),
+            facts: [describe_broker(state, index)].into_iter().chain(held).collect(),
+            is_faulty: !state.processes[index].up,
+            log: None,
+        }
+    };
+    let partition = |at| {
+        let facts = match model.partition(state.committed(), at) {
+            Some(partition) => Node::controller(partition, &[]).facts,
+            None => vec!["does not exist".to_owned()],
+        };
+        Node { name: partition_name(model, at), facts, ..Node::default() }
+    };
+    Scene {
+        nodes: (0..BROKERS).map(broker).chain((0..model.partitions()).map(partition)).collect(),
+    }
+}
+
+pub(super) fn evidence(model: &ControllerModel, state: &State) -> Vec<String> {
+    let mut sentences = Vec::new();
+    for at in 0..model.partitions() {
+        let Some(partition) = model.partition(state.committed(), at) else { continue };
+        let (name, holders) = (partition_name(model, at), state.data[at].holders());
+        for id in
+            electable(partition).iter().filter(|id| !holders.is_empty() && !holders.contains(id))
+        {
+            let role = if partition.leader == Some(*id) { "leads" } else { "can be elected for" };
+            let holders = named("broker", &holders);
+            sentences.push(format!(
+                "broker {id} {role} {name}, but lacks acknowledged records: they are only on {holders}"
+            ));
+        }
+    }
+    sentences
 }
 
 fn sentence(model: &ControllerModel, state: &State, action: Action) -> String {

@@ -1,16 +1,16 @@
 //! The model's name, its bounds and its steps in words.
 
-use std::fmt::Write;
-
+use kraft_model::invariant::replica::electable;
 use kraft_model::log::Log;
-use stateright::Model;
 
 use crate::Checked;
-use crate::frame::{after_given, behind_given, rule_of};
+use crate::frame::{after_given, rule_of};
+use crate::observed::Observed;
+use crate::scene::{Node, Scene, lacking};
 
 use super::DamageModel;
 use super::actions::{Action, Harm};
-use super::controller::BROKERS;
+use super::controller::{BROKERS, node};
 use super::invariants::INVARIANTS;
 use super::state::{Broker, Budget, State};
 
@@ -34,22 +34,24 @@ impl Checked for DamageModel {
     }
 
     fn describe_step(&self, before: &State, action: &Action, after: &State) -> String {
-        let given = self.prelude.iter().filter(|_| self.init_states().contains(before));
-        let mut text = behind_given(given.copied().map(sentence), sentence(*action));
-        for (index, (was, now)) in before.brokers.iter().zip(&after.brokers).enumerate() {
-            if broker(was) != broker(now) {
-                let _ = write!(text, "\nbroker {index}: {} -> {}", broker(was), broker(now));
-            }
-        }
-        let now = after.controller.partition;
-        if before.controller.partition != now {
-            let (leader, epoch, isr, elr) = (now.leader, now.leader_epoch, now.isr, now.elr);
-            let _ = write!(
-                text,
-                "\ncontroller: leader {leader:?} epoch {epoch} isr {isr:?} elr {elr:?}"
-            );
-        }
-        text
+        sentence(*action) + &self.scene(after).changes_since(&self.scene(before))
+    }
+
+    fn given_steps(&self) -> Vec<String> {
+        self.prelude.iter().copied().map(sentence).collect()
+    }
+
+    fn scene(&self, state: &State) -> Scene {
+        let brokers = (0..BROKERS).map(|index| broker(index, &state.brokers[index]));
+        let controller = Node::controller(&state.controller.partition, &[]);
+        Scene { nodes: brokers.chain([controller]).collect() }
+    }
+
+    fn evidence(&self, state: &State) -> Vec<String> {
+        let observed = Observed { shown: state.history.committed, ..Observed::default() };
+        let mut members = electable(&state.controller.partition).to_vec();
+        members.retain(|id| state.brokers[id.0 as usize].stopped.is_none());
+        lacking(&observed, &members, &|id| state.brokers[id.0 as usize].log)
     }
 
     fn rule_of(&self, property: &str) -> &'static str {
@@ -57,22 +59,11 @@ impl Checked for DamageModel {
     }
 }
 
-fn broker(Broker { stopped, replica, log, has_hole }: &Broker) -> String {
-    let role = match (stopped, replica.is_leader(), replica.is_follower()) {
-        (Some(_), ..) => "down",
-        (_, true, _) => "leader",
-        (.., true) => "follower",
-        _ => "idle",
-    };
-    let records: Vec<_> =
-        log.records().iter().map(|it| format!("{}@{}", it.value, it.epoch)).collect();
-    format!(
-        "{role} hw {} start {} log [{}]{}",
-        replica.high_watermark(),
-        log.start(),
-        records.join(" "),
-        if *has_hole { " with a hole" } else { "" }
-    )
+fn broker(index: usize, Broker { stopped, replica, log, has_hole }: &Broker) -> Node {
+    let mut shown = Node::broker(node(index), stopped.is_none().then_some(replica), log);
+    shown.facts.extend((log.start().0 > 0).then(|| format!("log starts at {}", log.start())));
+    shown.facts.extend(has_hole.then(|| "first record damaged".to_owned()));
+    shown.with_fault(stopped.map(|_| "down"))
 }
 
 fn sentence(action: Action) -> String {

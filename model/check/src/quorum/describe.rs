@@ -3,13 +3,14 @@
 use stateright::Model;
 
 use crate::first_steps::kind;
+use crate::scene::Scene;
 use crate::{Checked, Representative};
 use kraft_model::log::Log;
 use kraft_model::raft::Timer;
 
-use super::claims;
 use super::packet::Packet;
 use super::{Action, NetworkPartition, QuorumModel, State};
+use super::{claims, picture};
 
 pub(crate) const ONE_LEADER: &str = "one leader per epoch";
 pub(crate) const ONE_VOTE: &str = "a vote is never changed within its epoch";
@@ -100,6 +101,14 @@ impl<const N: usize> Checked for QuorumModel<N> {
             }
         }
         text
+    }
+
+    fn scene(&self, state: &State<N>) -> Scene {
+        picture::scene(self, state)
+    }
+
+    fn evidence(&self, state: &State<N>) -> Vec<String> {
+        picture::evidence(state)
     }
 
     /// With the kind of the message.

@@ -49,6 +49,7 @@ mod negative_controls;
 mod network;
 mod packet;
 mod packing;
+mod picture;
 mod probes;
 mod properties;
 mod record;

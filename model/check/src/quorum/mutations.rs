@@ -23,8 +23,9 @@ macro_rules! mutation {
         mutation!($bug, Survives, $nodes, $bounds)
     };
     ($bug:ident, $expected:ident, $nodes:literal, $bounds:expr) => {{
-        const BOUNDS: Bounds = Bounds { rules: Mutated(Some(Bug::$bug)), ..$bounds };
-        mutated!($bug, $expected, QuorumModel::<$nodes>::new(BOUNDS))
+        const SOUND: Bounds = $bounds;
+        const BOUNDS: Bounds = Bounds { rules: Mutated(Some(Bug::$bug)), ..SOUND };
+        mutated!($bug, $expected, QuorumModel::<$nodes>::new(BOUNDS), QuorumModel::<$nodes>::new(SOUND))
     }};
 }
 

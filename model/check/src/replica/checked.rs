@@ -1,7 +1,8 @@
 //! The model's name, its bounds and its steps in words.
 
 use crate::Checked;
-use crate::frame::{after_given, behind_given, old_level};
+use crate::frame::{after_given, old_level};
+use crate::scene::Scene;
 
 use super::controller::{BROKERS, MIN_ISR};
 use super::state::{Budget, State};
@@ -33,8 +34,19 @@ impl Checked for ReplicaModel {
     }
 
     fn describe_step(&self, before: &State, action: &Action, after: &State) -> String {
-        let given = self.prelude.iter().filter(|_| *before == self.initial());
-        behind_given(given.copied().map(describe::sentence), describe::step(before, *action, after))
+        describe::step(before, *action, after)
+    }
+
+    fn given_steps(&self) -> Vec<String> {
+        self.prelude.iter().copied().map(describe::sentence).collect()
+    }
+
+    fn scene(&self, state: &State) -> Scene {
+        describe::scene(state)
+    }
+
+    fn evidence(&self, state: &State) -> Vec<String> {
+        describe::evidence(state)
     }
 
     fn rule_of(&self, property: &str) -> &'static str {

@@ -1,27 +1,18 @@
 //! Describes the model's steps and rules in words.
 
-use std::fmt::Write;
+use kraft_model::invariant::replica::electable;
 
-use super::controller::BROKERS;
+use super::controller::{BROKERS, node};
 use super::state::State;
 use super::{
     ACKNOWLEDGED, ACTIVE, AGREE, Action, COMPLETE, FOLLOW, HIGH_WATERMARK, ONCE, SAME, STABLE,
     TIMELY,
 };
+use crate::scene::{Node, Scene, lacking};
 
 /// The action, and a line for each part of the state that has changed.
 pub(super) fn step(before: &State, action: Action, after: &State) -> String {
-    let mut text = sentence(action);
-    for index in 0..BROKERS {
-        let (was, now) = (broker(before, index), broker(after, index));
-        if was != now {
-            let _ = write!(text, "\nbroker {index}: {was} -> {now}");
-        }
-    }
-    let (was, now) = (controller(before), controller(after));
-    if was != now {
-        let _ = write!(text, "\ncontroller: {was} -> {now}");
-    }
+    let mut text = sentence(action) + &scene(after).changes_since(&scene(before));
     if before.history.observed.acknowledged != after.history.observed.acknowledged {
         text.push_str("\nthe client receives an acknowledgement");
     }
@@ -75,42 +66,22 @@ pub(super) fn sentence(action: Action) -> String {
     }
 }
 
-fn broker(state: &State, index: usize) -> String {
-    let broker = &state.brokers[index];
-    let replica = &broker.replica;
-    let role = match (broker.is_up(), replica.is_leader(), replica.is_follower()) {
-        (false, ..) => "down",
-        (_, true, _) => "leader",
-        (_, _, true) => "follower",
-        _ => "idle",
+pub(super) fn scene(state: &State) -> Scene {
+    let broker = |index: usize| {
+        let (broker, is_up) = (&state.brokers[index], state.brokers[index].is_up());
+        Node::broker(node(index), is_up.then_some(&broker.replica), &broker.log)
+            .with_fault((!is_up).then_some("down"))
     };
-    let records: Vec<String> = broker
-        .log
-        .records()
-        .iter()
-        .map(|record| format!("{}@{}", record.value, record.epoch))
-        .collect();
-    format!(
-        "{role} epoch {} isr {:?} hw {} log [{}]",
-        replica.leader_epoch(),
-        replica.isr(),
-        replica.high_watermark(),
-        records.join(" ")
-    )
+    let fenced = (0..BROKERS).filter(|&index| state.controller.registrations[index].fenced);
+    let controller =
+        Node::controller(&state.controller.partition, &Vec::from_iter(fenced.map(node)));
+    Scene { nodes: (0..BROKERS).map(broker).chain([controller]).collect() }
 }
 
-fn controller(state: &State) -> String {
-    let partition = &state.controller.partition;
-    let fenced: Vec<usize> =
-        (0..BROKERS).filter(|&index| state.controller.registrations[index].fenced).collect();
-    format!(
-        "leader {:?} epoch {}/{} isr {:?} elr {:?} fenced {fenced:?}",
-        partition.leader,
-        partition.leader_epoch,
-        partition.partition_epoch,
-        partition.isr,
-        partition.elr
-    )
+pub(super) fn evidence(state: &State) -> Vec<String> {
+    let mut members = electable(&state.controller.partition).to_vec();
+    members.retain(|id| state.brokers[id.0 as usize].is_up());
+    lacking(&state.history.observed, &members, &|id| state.brokers[id.0 as usize].log)
 }
 
 pub(crate) fn rule(property: &str) -> &'static str {

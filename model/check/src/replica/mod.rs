@@ -35,6 +35,7 @@ pub use config::{
 pub use state::{Budget, State};
 
 pub(crate) use describe::rule;
+pub(crate) use state::Broker;
 use stateright::Property;
 
 use crate::frame::model;
@@ -46,7 +47,7 @@ use kraft_model::replica::small_log::SmallLog;
 use kraft_model::{ErrorCode, LeaderEpoch};
 
 use controller::{BROKERS, node};
-use state::{AlterMessage, Broker};
+use state::AlterMessage;
 
 model!(ReplicaModel {
     initial: Self::initial,

@@ -28,3 +28,13 @@ fn a_removed_replica_in_the_elr_can_lose_an_acknowledged_record() {
     let moves = found.steps.iter().filter(|step| step.action == "Reassign");
     assert_eq!(moves.count(), 2, "{found}");
 }
+
+#[test]
+fn each_model_says_what_it_is_about_and_what_it_checks() {
+    for model in kraft_check::models() {
+        let about = kraft_check::about(model.name).unwrap_or_default();
+        let is_told = about.subject.ends_with('.') && about.first_state.ends_with('.');
+        assert!(is_told, "model/check/src/about.txt lacks {}", model.name);
+        assert!(!model.subject.invariants().is_empty(), "{}", model.name);
+    }
+}

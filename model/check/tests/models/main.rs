@@ -4,6 +4,7 @@
 //! for the known bugs. With `KRAFT_TEST_ALL_MODELS` in the environment, all of the quick tier are explored here too.
 mod counterexamples;
 mod documented;
+mod durability;
 mod first_steps;
 mod quorum_abstract;
 mod renumbering;

@@ -1,0 +1,206 @@
+//! A temporary cluster with the partition of a story: what can be done to it, and what can be seen of it.
+//!
+//! It has one controller, a broker for each replica, and one more broker that no fault hits and that shows the metadata. All methods name
+//! brokers as the story does.
+
+use std::io::ErrorKind;
+use std::time::Duration;
+
+use kraft_check::durability::{Expectation, FaultKind, Settings};
+use kraft_client::{Client, ClientOptions, Consumer, NewTopic, Producer, ProducerConfig, Start};
+use kraft_local::cluster::{Accident, Ephemeral, NewCluster, Node, NodeOrder, Shape, kill, order};
+use kraft_local::program::this_binary;
+use kraft_model::NodeId;
+use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION};
+use kraft_model::replica::Acks;
+use kraft_output::{Context, Failure};
+use kraft_records::{BatchIter, BatchView, values};
+
+use crate::assumptions::{BEFORE_ACK, KRAFT_FLUSH};
+
+const TOPIC: &str = "story";
+/// The time for one step. A step takes a few seconds at most on an idle machine.
+pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
+
+/// A cut is noticed soon, and nothing but the story moves a leader.
+const KEYS: [(&str, &str); 3] = [
+    ("broker.session.timeout.ms", "3000"),
+    ("broker.heartbeat.interval.ms", "250"),
+    ("auto.leader.rebalance.enable", "false"),
+];
+
+pub(crate) struct Stage<'a> {
+    settings: &'a Settings,
+    running: Ephemeral,
+    /// The node of each replica, with the story's name for it.
+    cast: Vec<(NodeId, Node)>,
+    /// The options for a client of the broker without a replica.
+    bystander: ClientOptions,
+}
+
+impl Stage<'_> {
+    pub(crate) async fn start(settings: &Settings) -> Result<Stage<'_>, Failure> {
+        let keys = KEYS.into_iter().chain(settings.flush.then_some((KRAFT_FLUSH, BEFORE_ACK)));
+        let keys = Vec::from_iter(keys.map(|(key, value)| (key.to_owned(), value.to_owned())));
+        let shape = Shape::Separate { controllers: 1, brokers: settings.replicas.len() + 1 };
+        let new = NewCluster { settings: &keys, ..NewCluster::of(shape) };
+        let running = Ephemeral::start(&this_binary()?, new, false).await?;
+        let mut brokers = Vec::from_iter(running.cluster.brokers().cloned());
+        let bystander = options_for(&brokers.pop().expect("there is one more than replicas"));
+        let configs = vec![
+            (MIN_INSYNC_REPLICAS.to_owned(), settings.min_isr.to_string()),
+            (UNCLEAN_LEADER_ELECTION.to_owned(), settings.unclean.to_string()),
+        ];
+        let topic = NewTopic { configs, ..NewTopic::named(TOPIC) };
+        let replicas = [Vec::from_iter(brokers.iter().map(|node| node.id))];
+        let created =
+            Client::new(bystander.clone()).create_topic_on(&topic, &replicas, false).await;
+        created.doing(|| "cannot create the story's topic".to_owned())?;
+        let cast = settings.brokers().iter().copied().zip(brokers).collect();
+        Ok(Stage { settings, running, cast, bystander })
+    }
+
+    pub(crate) fn end(self) -> Result<(), Failure> {
+        self.running.end()
+    }
+
+    /// Lets a fault hit one broker. If it is cut off, it still reaches the others of `rack`.
+    pub(crate) fn strike(
+        &self,
+        broker: NodeId,
+        kind: FaultKind,
+        rack: &[NodeId],
+    ) -> Result<(), Failure> {
+        let (Ephemeral { dir, cluster, .. }, id) = (&self.running, self.node(broker).id);
+        let accident = match kind {
+            FaultKind::CutOff => {
+                let outside = cluster
+                    .nodes
+                    .iter()
+                    .filter(|node| rack.iter().all(|&near| self.node(near) != *node));
+                let cuts = outside.map(|other| (id.min(other.id), id.max(other.id)));
+                return order(dir, cluster, |orders| orders.cuts.extend(cuts));
+            }
+            FaultKind::Crash => None,
+            FaultKind::PowerFailure => Some(Accident::PowerFailure),
+            FaultKind::LostDisk => Some(Accident::LostDisk),
+        };
+        kill(dir, &[id].into(), accident, true).map(drop)
+    }
+
+    /// Starts the broker if it is down, and connects it to all nodes but those that are still `away`.
+    pub(crate) fn bring_back(&self, broker: NodeId, away: &[NodeId]) -> Result<(), Failure> {
+        let (Ephemeral { dir, cluster, .. }, node) = (&self.running, self.node(broker));
+        order(dir, cluster, |orders| {
+            orders.cuts.retain(|&(one, other)| one != node.id && other != node.id);
+            let others = away.iter().map(|&other| self.node(other).id);
+            orders.cuts.extend(others.map(|other| (node.id.min(other), node.id.max(other))));
+        })?;
+        if NodeOrder::read(dir, node) == Some(NodeOrder::StayDown) {
+            NodeOrder::Start.leave(dir, node)?;
+        }
+        Ok(())
+    }
+
+    pub(crate) async fn believes_it_leads(&self, broker: NodeId) -> bool {
+        let node = self.node(broker);
+        let topic = Client::new(options_for(node)).refresh_topic(TOPIC).await;
+        topic.is_ok_and(|topic| {
+            topic.partitions.iter().any(|partition| partition.leader == Some(node.id))
+        })
+    }
+
+    /// Sends a record with the metadata of this broker, and waits for its acknowledgement.
+    pub(crate) async fn write(&self, broker: NodeId, record: char) -> Result<(), Failure> {
+        let acks = match self.settings.acks {
+            Acks::None => kraft_client::Acks::None,
+            Acks::Leader => kraft_client::Acks::Leader,
+            Acks::All => kraft_client::Acks::All,
+        };
+        let config = ProducerConfig {
+            acks,
+            idempotent: false,
+            in_flight: 1,
+            delivery_timeout: PATIENCE,
+            ..Default::default()
+        };
+        let failed = || format!("broker {broker} has not acknowledged record {record}");
+        let client = Client::new(options_for(self.node(broker)));
+        let producer = Producer::open(&client, TOPIC, config).await.doing(failed)?;
+        let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as i64;
+        producer.send(now, None, Some(record.to_string().as_bytes())).await.doing(failed)?;
+        producer.close().await.doing(failed).map(drop)
+    }
+
+    /// Reads the metadata, and the files of the replicas.
+    pub(crate) async fn look(&self) -> Result<Expectation, Failure> {
+        let failed = || "cannot read the metadata of the story's topic".to_owned();
+        let client = Client::new(self.bystander.clone());
+        let partitions = client.existing_topic(TOPIC).await.doing(failed)?.partitions;
+        let partition = partitions.first().ok_or_else(|| Failure::new(failed()))?;
+        let alive = client.metadata(Some(&[])).await.doing(failed)?.brokers;
+        Ok(Expectation {
+            leader: self.those(&|id| partition.leader == Some(id)).pop(),
+            isr: self.those(&|id| partition.isr.contains(&id)),
+            fenced: self.those(&|id| !alive.contains_key(&id)),
+            logs: self.cast.iter().map(|(_, node)| self.log_of(node)).collect::<Result<_, _>>()?,
+        })
+    }
+
+    /// The names of all records that a new consumer gets.
+    pub(crate) async fn consume(&self) -> Result<String, Failure> {
+        let (client, failed) =
+            (Client::new(self.bystander.clone()), || "cannot consume the story's topic".to_owned());
+        let opened = Consumer::open(&client, TOPIC, &[], Start::Earliest, Default::default()).await;
+        let mut consumer = opened.doing(failed)?;
+        let (ends, mut records) = (consumer.end_offsets().await.doing(failed)?, String::new());
+        while !consumer.has_reached(&ends) {
+            records.extend(consumer.next().await.doing(failed)?.batches.iter().map(names_in));
+        }
+        Ok(records)
+    }
+
+    /// The names of the records in a replica's segments. The broker may create, write or delete one at this moment.
+    fn log_of(&self, node: &Node) -> Result<String, Failure> {
+        let dir = node.data(&self.running.dir).join(format!("{TOPIC}-0"));
+        let mut records = String::new();
+        // A story has so few records that each segment begins at one of these offsets.
+        for base in 0..4 {
+            let path = dir.join(format!("{base:020}.log"));
+            let bytes = match std::fs::read(&path) {
+                Err(error) if error.kind() == ErrorKind::NotFound => continue,
+                read => read.doing(|| format!("cannot read {}", path.display()))?,
+            };
+            records.extend(
+                BatchIter::new(bytes.into()).map_while(Result::ok).map(|batch| names_in(&batch)),
+            );
+        }
+        Ok(records)
+    }
+
+    /// The story's names for the nodes whose ids meet a condition, in order.
+    fn those(&self, condition: &dyn Fn(i32) -> bool) -> Vec<NodeId> {
+        let chosen = self.cast.iter().filter(|(_, node)| condition(node.id));
+        let mut names = Vec::from_iter(chosen.map(|(name, _)| *name));
+        names.sort();
+        names
+    }
+
+    fn node(&self, broker: NodeId) -> &Node {
+        let (_, node) = self
+            .cast
+            .iter()
+            .find(|(name, _)| *name == broker)
+            .expect("a story names only its replicas");
+        node
+    }
+}
+
+fn options_for(node: &Node) -> ClientOptions {
+    let bootstrap = node.broker_port.iter().map(|port| format!("127.0.0.1:{port}")).collect();
+    ClientOptions { total_timeout: PATIENCE, ..ClientOptions::new(bootstrap) }
+}
+
+fn names_in(batch: &BatchView) -> String {
+    values(&batch.bytes).map_while(Result::ok).map(String::from_utf8_lossy).collect()
+}

@@ -1,0 +1,127 @@
+//! `kraft durability` without a cluster, and `kraft check` as a student reads it.
+
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpStream;
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use serde_json::Value;
+
+fn command(dir: &Path, line: &str) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_kraft"));
+    command.args(line.split(' ')).current_dir(dir);
+    command
+}
+
+/// All that the command prints. It must end with this exit code.
+#[track_caller]
+fn printed_in(dir: &Path, code: i32, line: &str) -> String {
+    let output = command(dir, line).output().expect("kraft runs");
+    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    assert_eq!(output.status.code(), Some(code), "{line}: {text}");
+    text
+}
+
+#[track_caller]
+fn prints(code: i32, line: &str, parts: &[&str]) -> String {
+    let text = printed_in(Path::new("/"), code, line);
+    parts.iter().for_each(|part| assert!(text.contains(part), "{line} lacks '{part}':\n{text}"));
+    text
+}
+
+#[test]
+fn the_exit_code_says_whether_so_many_faults_can_lose_a_record() {
+    let two = "durability --replication-factor 2";
+    prints(0, two, &["2 faults can lose", "bounds:", "may be too kind"]);
+    prints(0, &format!("{two} --survive 1"), &["no loss with up to 1 fault, within the bounds"]);
+    prints(3, &format!("{two} --survive 2"), &["FAILED"]);
+    prints(3, &format!("{two} --survive 1 --acks 1"), &["1 network cut", "acks=all"]);
+    prints(3, &format!("{two} --survive 1 --racks a"), &["Rack a (brokers 1 and 2) loses power"]);
+    prints(1, &format!("{two} --survive 1 --states 50"), &["cannot tell", "--states"]);
+}
+
+#[test]
+fn a_setting_that_cannot_count_is_refused() {
+    for (options, advice) in [
+        ("--set min.insync.replica=2", "did you mean 'min.insync.replicas'"),
+        ("--set min.insync.replicas=0", "from 1 on"),
+        ("--set flush.messages=1", "log.flush=before-ack"),
+        ("--set log.flush=before-ack --rules kafka", "flush.messages=1"),
+        ("--racks a,,b", "empty"),
+        ("orders", "cannot be used with"),
+    ] {
+        prints(2, &format!("durability --replication-factor 3 {options}"), &[advice]);
+    }
+}
+
+#[test]
+fn a_loss_is_written_as_json_as_junit_and_as_a_picture() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let files = "--report-json a.json --report-junit a.xml --report-html a.html";
+    printed_in(
+        dir.path(),
+        3,
+        &format!("durability --replication-factor 3 --acks 1 --survive 1 {files}"),
+    );
+    let read = |name| std::fs::read_to_string(dir.path().join(name)).expect("it is written");
+    let answer = serde_json::from_str::<Value>(&read("a.json")).expect("JSON")["answers"][0].take();
+    assert!(answer["fewest_faults"] == 1 && answer["survives"] == false, "{answer}");
+    assert_eq!(
+        [0, 1, 2].map(|step| &answer["loss"]["steps"][step]["action"]),
+        ["cut", "write", "return"]
+    );
+    assert!(read("a.xml").contains("tests=\"1\" failures=\"1\""), "{}", read("a.xml"));
+    assert!([">broker 3<", "ISR [2, 3]", ">A<"].iter().all(|part| read("a.html").contains(part)));
+}
+
+#[test]
+fn a_counterexample_names_the_bug_the_first_state_and_who_lacks_what() {
+    let parts = [
+        "The bug breaks this rule. L1",
+        "At first:",
+        "proposes ISR",
+        "can be elected, but lacks record A",
+    ];
+    let text = prints(0, "check --mutate join-below-high-watermark", &parts);
+    assert!(!text.contains("Some("), "{text}");
+    prints(
+        0,
+        "check --mutate join-below-high-watermark --without-bug",
+        &["logs agree below the high watermark"],
+    );
+}
+
+#[test]
+fn lists_are_short_and_a_wrong_name_gets_a_suggestion() {
+    assert!(prints(0, "check --list", &["replica"]).lines().count() < 30);
+    assert!(!prints(0, "check --list replica", &["join-below-high-watermark"]).contains("quorum"));
+    prints(2, "check replika", &["did you mean 'replica'"]);
+    prints(2, "check --mutate vote-twise", &["did you mean 'vote-twice'"]);
+}
+
+#[test]
+fn the_explorer_opens_a_report_with_named_properties_and_a_picture() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    printed_in(dir.path(), 0, "check --mutate elr-outside-replicas --report found.json");
+    let mut explorer = command(dir.path(), "check --replay found.json --explore localhost:0");
+    let mut explorer = explorer.stderr(Stdio::piped()).spawn().expect("kraft runs");
+    let mut lines =
+        BufReader::new(explorer.stderr.take().expect("a pipe")).lines().map_while(Result::ok);
+    let address =
+        lines.find_map(|line| Some(line.split('/').nth(2)?.to_owned())).unwrap_or_default();
+    let (deadline, mut steps) = (Instant::now() + Duration::from_secs(60), String::new());
+    while steps.is_empty() && Instant::now() < deadline {
+        std::thread::sleep(Duration::from_millis(10));
+        let _not_yet = TcpStream::connect(&address).and_then(|mut stream| {
+            stream.write_all(b"GET /.states/0 HTTP/1.0\r\n\r\n")?;
+            stream.read_to_string(&mut steps)
+        });
+    }
+    explorer.kill().and_then(|()| explorer.wait()).expect("it ends");
+    for part in
+        ["no leader misses an acknowledged record", "\"action\":\"an operator reassigns", "<svg"]
+    {
+        assert!(steps.contains(part), "no '{part}' in {steps}");
+    }
+}

@@ -1,0 +1,192 @@
+//! The controller of the partition. It decides with the functions of the real one, and its decisions are committed at once.
+//!
+//! This is the only file that tells the rules of Apache Kafka from those of kraft.
+
+use kraft_model::metadata::partition::{
+    Brokers, Cause, Election, LogEnd, Policy, Restart, alter, change, refusal, reported,
+};
+use kraft_model::metadata::{FormatLevel, IsrProposal, LogReport, Partition, ReportedEnd};
+use kraft_model::replica::View;
+use kraft_model::{BrokerEpoch, ErrorCode, NodeId, TopicPartition};
+
+use super::fault::FaultKind;
+use super::settings::{RuleSet, Settings};
+use crate::Mutated;
+
+/// The machines have no injected bug. They are the instances of the other models, so nothing is compiled twice.
+pub(super) const NO_BUG: Mutated = Mutated(None);
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Controller {
+    pub partition: Partition,
+    pub level: FormatLevel,
+    policy: Policy,
+    registrations: Vec<Registration>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+struct Registration {
+    broker: NodeId,
+    epoch: BrokerEpoch,
+    is_fenced: bool,
+    /// D2: the log that the replica has reported in this leader epoch.
+    reported: Option<ReportedEnd>,
+}
+
+/// What the controller has to decide about one broker.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(super) enum Request {
+    Fence,
+    Unfence,
+    /// A new process registers after this fault.
+    Register(FaultKind),
+    AlterPartition(IsrProposal),
+    Report(LogReport),
+}
+
+impl Brokers for Controller {
+    fn is_active(&self, broker: NodeId) -> bool {
+        self.registration(broker).is_some_and(|known| !known.is_fenced)
+    }
+
+    fn epoch(&self, broker: NodeId) -> Option<BrokerEpoch> {
+        self.registration(broker).map(|known| known.epoch)
+    }
+
+    fn log_end(&self, _: TopicPartition, broker: NodeId) -> LogEnd {
+        let end = self.registration(broker).and_then(|known| known.log_end(&self.partition));
+        end.unwrap_or(LogEnd::before_report(self.level))
+    }
+}
+
+impl Registration {
+    fn log_end(&self, partition: &Partition) -> Option<LogEnd> {
+        self.reported?.current(partition, self.epoch)
+    }
+}
+
+impl Controller {
+    /// All replicas are in the ISR, and the first one leads.
+    pub(super) fn new(settings: &Settings) -> Controller {
+        let replicas = settings.brokers();
+        let (level, min_isr) = match settings.rules {
+            RuleSet::Kraft => (FormatLevel::NEWEST, settings.min_isr),
+            // This level has neither reports nor objections.
+            RuleSet::Kafka => (FormatLevel::FEATURES, settings.min_isr),
+            // With this minimum the ELR gets only the last member of the ISR. The leaders still have the configured one.
+            RuleSet::KafkaWithoutElr => (FormatLevel::FEATURES, 1),
+        };
+        let register = |&broker| Registration {
+            broker,
+            epoch: BrokerEpoch(0),
+            is_fenced: false,
+            reported: None,
+        };
+        let leader = replicas.first().copied();
+        Controller {
+            partition: Partition { replicas, isr: replicas, leader, ..Partition::default() },
+            level,
+            policy: Policy { min_isr, unclean: settings.unclean },
+            registrations: replicas.iter().map(register).collect(),
+        }
+    }
+
+    /// Handles a request about the broker at this place in the list of replicas.
+    pub(super) fn decide(
+        &mut self,
+        index: usize,
+        request: Request,
+        rules: RuleSet,
+    ) -> Result<(), ErrorCode> {
+        let Registration { broker, epoch, .. } = self.registrations[index];
+        match request {
+            Request::Fence => {
+                self.apply(Cause::Left(broker));
+                self.registrations[index].is_fenced = true;
+            }
+            Request::Unfence => {
+                self.registrations[index].is_fenced = false;
+                if self.partition.leader.is_none() {
+                    self.apply(Cause::Elect(Election::Online));
+                }
+            }
+            Request::Register(fault) => {
+                self.apply(self.cause_of_restart(broker, fault, rules));
+                let epoch = BrokerEpoch(epoch.0 + 1);
+                self.registrations[index] =
+                    Registration { broker, epoch, is_fenced: true, reported: None };
+            }
+            Request::AlterPartition(proposal) => {
+                let granted = alter(&self.partition, broker, &proposal, self, NO_BUG);
+                if granted == Err(ErrorCode::IneligibleReplica) {
+                    self.partition.apply(&refusal(proposal.id));
+                }
+                self.apply(granted?);
+            }
+            Request::Report(report) if report.counts(&self.partition, broker) => {
+                self.registrations[index].reported =
+                    ReportedEnd::of(report.finding, &self.partition, epoch);
+                if let Some(cause) = reported(&self.partition, broker, report.finding, self) {
+                    self.apply(cause);
+                }
+            }
+            Request::Report(_) => {}
+        }
+        Ok(())
+    }
+
+    fn cause_of_restart(&self, broker: NodeId, fault: FaultKind, rules: RuleSet) -> Cause {
+        let restart = Restart {
+            is_intact: fault == FaultKind::Crash,
+            has_log: fault != FaultKind::LostDisk,
+            has_any_loss: fault == FaultKind::LostDisk,
+            is_rolled_back: false,
+        };
+        match rules {
+            RuleSet::Kraft => restart.cause(broker, &self.partition, NO_BUG),
+            RuleSet::Kafka => Cause::LostTail(broker),
+            RuleSet::KafkaWithoutElr => Cause::Left(broker),
+        }
+    }
+
+    fn apply(&mut self, cause: Cause) {
+        let id = TopicPartition::default();
+        if let Some(record) = change(id, &self.partition, cause, self.policy, self, NO_BUG) {
+            self.partition.apply(&record);
+        }
+        // An outdated report would only make equal states look different.
+        for known in &mut self.registrations {
+            known.reported = known.log_end(&self.partition).and(known.reported);
+        }
+    }
+
+    /// The metadata, as a replica gets it.
+    pub(super) fn view(&self, settings: &Settings) -> View {
+        let broker = |known: &Registration| (known.broker, known.epoch, !known.is_fenced);
+        View {
+            partition: self.partition,
+            min_isr: settings.min_isr,
+            brokers: self.registrations.iter().map(broker).collect(),
+            flush_before_ack: settings.flush,
+        }
+    }
+
+    /// The partition, as the tools of such a cluster show it.
+    pub(super) fn shown(&self, rules: RuleSet) -> Partition {
+        let mut shown = self.partition;
+        if rules == RuleSet::KafkaWithoutElr && shown.isr.is_empty() {
+            shown.isr = std::mem::take(&mut shown.elr);
+            shown.last_known_elr.clear();
+        }
+        shown
+    }
+
+    pub(super) fn fenced(&self) -> Vec<NodeId> {
+        let fenced = self.registrations.iter().filter(|known| known.is_fenced);
+        fenced.map(|known| known.broker).collect()
+    }
+
+    fn registration(&self, broker: NodeId) -> Option<&Registration> {
+        self.registrations.iter().find(|known| known.broker == broker)
+    }
+}

@@ -1,0 +1,218 @@
+//! Tells the way to a loss in sentences, and says what a real cluster must look like after each step.
+
+use kraft_model::NodeId;
+use kraft_model::replica::Acks;
+use stateright::Model;
+
+use super::fault::{FaultKind, Severity};
+use super::model::{Action, DurabilityModel, Pace};
+use super::settings::Settings;
+use super::state::{Host, State};
+use crate::scene::{Frame, Node, Scene, letter, named};
+
+/// How an acknowledged record gets lost.
+#[derive(Clone, Debug)]
+pub struct Story {
+    pub severity: Severity,
+    /// The name of the record that no log has after the last step.
+    pub lost: char,
+    /// Steps follow each other before the cluster has come to rest, which nobody can arrange with real processes.
+    pub has_race: bool,
+    pub start: Frame,
+    pub steps: Vec<StoryStep>,
+}
+
+#[derive(Clone, Debug)]
+pub struct StoryStep {
+    pub action: Action,
+    /// The name of the record that the producer sends in this step.
+    pub record: Option<char>,
+    pub frame: Frame,
+    pub expectation: Expectation,
+}
+
+/// What can be seen of a partition from outside. The lists of brokers are sorted.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Expectation {
+    pub leader: Option<NodeId>,
+    pub isr: Vec<NodeId>,
+    pub fenced: Vec<NodeId>,
+    /// The names of the records in each replica's log, such as "AB".
+    pub logs: Vec<String>,
+}
+
+impl Story {
+    /// Takes the `actions` again. They must end with a loss.
+    pub(super) fn tell(
+        model: &DurabilityModel<'_>,
+        actions: &[Action],
+        severity: Severity,
+    ) -> Story {
+        let (settings, mut state) = (model.settings, model.initial());
+        let brokers = settings.brokers();
+        let text = format!("Broker {} leads, and the ISR is {brokers:?}.", brokers[0]);
+        let start = Frame { text, scene: scene(settings, &state) };
+        let mut steps = Vec::new();
+        for &action in actions {
+            let after = model.next_state(&state, action).expect("the search has taken this step");
+            let text = Narrator { settings, before: &state, after: &after }.sentences(action);
+            steps.push(StoryStep {
+                action,
+                record: matches!(action, Action::Write(_)).then(|| letter(state.sent)),
+                frame: Frame { text, scene: scene(settings, &after) },
+                expectation: expectation(settings, &after),
+            });
+            state = after;
+        }
+        let lost = letter(state.lost().expect("the search has found a loss here"));
+        Story { severity, lost, has_race: model.pace == Pace::Racing, start, steps }
+    }
+}
+
+fn scene(settings: &Settings, state: &State) -> Scene {
+    let mut nodes = Vec::new();
+    for (host, place) in state.hosts.iter().zip(&settings.replicas) {
+        let fault = host.fault.map(|fault| match fault {
+            FaultKind::CutOff => "cut off",
+            FaultKind::Crash => "crashed",
+            FaultKind::PowerFailure => "no power",
+            FaultKind::LostDisk => "disk lost",
+        });
+        let replica = host.runs().then_some(&host.broker.replica);
+        let mut node = Node::broker(place.broker, replica, &host.broker.log).with_fault(fault);
+        node.name.extend(place.rack.iter().map(|rack| format!(" ({rack})")));
+        nodes.push(node);
+    }
+    nodes.push(Node::controller(&state.controller.shown(settings.rules), &[]));
+    Scene { nodes }
+}
+
+fn expectation(settings: &Settings, state: &State) -> Expectation {
+    let partition = state.controller.shown(settings.rules);
+    let (mut isr, mut fenced) = (partition.isr.to_vec(), state.controller.fenced());
+    isr.sort();
+    fenced.sort();
+    let log =
+        |host: &Host| host.broker.log.records().iter().map(|record| letter(record.value)).collect();
+    Expectation {
+        leader: partition.leader,
+        isr,
+        fenced,
+        logs: state.hosts.iter().map(log).collect(),
+    }
+}
+
+/// Describes one step by comparing the states before and after it.
+struct Narrator<'a> {
+    settings: &'a Settings,
+    before: &'a State,
+    after: &'a State,
+}
+
+impl Narrator<'_> {
+    fn sentences(&self, action: Action) -> String {
+        let mut sentences = vec![self.event(action)];
+        sentences.extend(self.metadata());
+        for value in 0..self.after.sent {
+            sentences.extend(self.fate_of(value, action));
+        }
+        let lost = self.after.lost().map(letter);
+        sentences
+            .extend(lost.map(|record| format!("No log has record {record} any more: it is lost.")));
+        sentences.join(" ")
+    }
+
+    fn event(&self, action: Action) -> String {
+        match action {
+            Action::Write(id) => {
+                let is_deposed = self.before.controller.partition.leader != Some(id);
+                let belief = if is_deposed { ", which still believes that it leads" } else { "" };
+                format!(
+                    "The producer sends record {} to broker {id}{belief}.",
+                    letter(self.before.sent)
+                )
+            }
+            Action::Fault(kind, target) => {
+                let who = match &self.settings.replicas[self.settings.index_of(target[0])].rack {
+                    Some(rack) if target.len() > 1 => {
+                        format!("Rack {rack} ({})", named("broker", &target))
+                    }
+                    _ => format!("Broker {}", target[0]),
+                };
+                match kind {
+                    FaultKind::CutOff => format!("{who} is cut off from the other nodes."),
+                    FaultKind::Crash => format!("{who} crashes."),
+                    FaultKind::PowerFailure => format!("{who} loses power."),
+                    FaultKind::LostDisk if target.len() > 1 => format!("{who} loses its disks."),
+                    FaultKind::LostDisk => format!("{who} loses its disk."),
+                }
+            }
+            Action::Return(id) => match self.before.hosts[self.settings.index_of(id)].fault {
+                Some(FaultKind::CutOff) => format!("Broker {id} is connected again."),
+                Some(FaultKind::LostDisk) => format!("Broker {id} starts with an empty disk."),
+                _ => format!("Broker {id} starts again."),
+            },
+            Action::Fence(id) => format!("The controller fences broker {id}."),
+            Action::Fetch(id) => format!("Broker {id} fetches from its leader."),
+        }
+    }
+
+    /// What has become of the leader, the ISR and the ELR.
+    fn metadata(&self) -> Vec<String> {
+        let [was, now] =
+            [self.before, self.after].map(|state| state.controller.shown(self.settings.rules));
+        let mut sentences = Vec::new();
+        match now.leader {
+            None if was.leader.is_some() => sentences.push("The partition has no leader.".to_owned()),
+            None => sentences.extend(was.elr.without(&now.elr).iter().map(|id| {
+                format!("The controller no longer trusts the log of broker {id}, and removes it from the ELR.")
+            })),
+            Some(leader) if was.leader != now.leader => {
+                let how = if was.isr.contains(&leader) || was.elr.contains(&leader) {
+                    ""
+                } else if self.settings.unclean && was.leader.is_none() {
+                    " in an unclean election"
+                } else {
+                    " although it was not in the ISR"
+                };
+                sentences.push(format!("Broker {leader} becomes the leader{how}."));
+            }
+            Some(_) => {}
+        }
+        if now.leader.is_some() && was.isr != now.isr {
+            sentences.push(format!("The ISR is {:?}.", now.isr));
+        }
+        sentences
+    }
+
+    /// Who has got or dropped a record, and whether it is acknowledged now.
+    fn fate_of(&self, value: u8, action: Action) -> Vec<String> {
+        let (record, mut sentences) = (letter(value), Vec::new());
+        let [had, have] = [self.before, self.after].map(|state| {
+            let mut holders = self.settings.brokers();
+            holders.retain(|&id| state.hosts[self.settings.index_of(id)].has(value));
+            holders
+        });
+        let (dropped, copied) = (had.without(&have), have.without(&had));
+        if !dropped.is_empty() {
+            let whose = named("broker", &dropped);
+            sentences.push(match action {
+                Action::Fault(FaultKind::PowerFailure, _) => {
+                    format!("Record {record} was not synced, and is gone from {whose}.")
+                }
+                Action::Fault(..) => format!("Record {record} is gone from {whose}."),
+                _ => format!("The leader lacks record {record}, so it is truncated on {whose}."),
+            });
+        }
+        let index = usize::from(value);
+        if self.after.acknowledged[index] && !self.before.acknowledged[index] {
+            let told =
+                if self.settings.acks == Acks::None { "taken for written" } else { "acknowledged" };
+            sentences
+                .push(format!("Record {record} is on {}, and is {told}.", named("broker", &have)));
+        } else if !copied.is_empty() && !had.is_empty() {
+            sentences.push(format!("Record {record} is copied to {}.", named("broker", &copied)));
+        }
+        sentences
+    }
+}
