@@ -12,7 +12,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 SOURCE = pathlib.Path("model/src")
 PAGE = ROOT / "model/check/results/proof.md"
 
-MACHINES = ["raft", "metadata", "broker", "replica", "coordinator", "group", "share", "transaction", "cleaner"]
+MACHINES = ["raft", "metadata", "broker", "replica", "coordinator", "group", "share", "transaction", "cleaner", "schemas",
+            "repair"]
 
 # Files in the machines' folders that decide nothing in a step of a machine.
 NO_DECISIONS = [

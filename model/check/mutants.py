@@ -53,6 +53,7 @@ PARTS = {
     "metadata": Part(["metadata/*"], ("metadata", "controller", "balancer", "levels", "cluster", "damage"), 60),
     "raft": Part(["raft/*"], ("quorum",), 60),
     "replica": Part(["replica/*"], ("replica", "damage", "cluster", "mirror", "transactions"), 60),
+    "schemas": Part(["schemas/*"], ("schemas",), 60),
     "share": Part(["share/*"], ("share",), 120),
 }
 

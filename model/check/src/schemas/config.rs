@@ -1,5 +1,7 @@
 //! The configurations of the model, and the known bugs that they must find.
 
+use super::ledger;
+use super::standing::STANDING;
 use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 
 /// One configuration of the model.
@@ -31,7 +33,13 @@ pub(super) const COMPACTION: SchemasModel =
 
 /// The configurations that must hold.
 pub fn configurations() -> Vec<Configuration> {
-    vec![configuration!(RACES, Tier::Quick), configuration!(COMPACTION, Tier::Quick)]
+    let mut all = vec![
+        configuration!(RACES, Tier::Quick),
+        configuration!(COMPACTION, Tier::Quick),
+        configuration!(STANDING, Tier::Quick),
+    ];
+    all.extend(ledger::configurations());
+    all
 }
 
 /// Known bugs, each with a configuration that must find it.

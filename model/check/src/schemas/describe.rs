@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use kraft_model::schemas::{Record, Value};
+use kraft_model::schemas::{Key, Record, Value};
 
 use super::actions::Action;
 use super::config::SchemasModel;
@@ -27,18 +27,8 @@ impl Checked for SchemasModel {
 
     fn describe_step(&self, before: &State, action: &Action, after: &State) -> String {
         let mut text = sentence(*action);
-        for Record { key, value, .. } in after.log.iter().skip(before.log.len()).flatten() {
-            let _ = match value {
-                Some(Value::Version(it)) => {
-                    let deleted = if it.is_deleted { ", deleted" } else { "" };
-                    write!(
-                        text,
-                        "\nappended {key:?}: id {}, schema {}{deleted}",
-                        it.id, it.schema.guid
-                    )
-                }
-                other => write!(text, "\nappended {key:?}: {other:?}"),
-            };
+        for record in after.log.iter().skip(before.log.len()).flatten() {
+            let _ = write!(text, "\nappended: {}", meaning(record));
         }
         for (id, schema) in after.told.iter().filter(|it| !before.told.contains_key(it.0)) {
             let _ = write!(text, "\nacknowledged: schema {schema} has the id {id}");
@@ -48,6 +38,24 @@ impl Checked for SchemasModel {
 
     fn rule_of(&self, property: &str) -> &'static str {
         rule_of(INVARIANTS, property)
+    }
+}
+
+fn meaning(record: &Record) -> String {
+    match (&record.key, &record.value) {
+        (Key::Version((subject, number)), Some(Value::Version(version))) => {
+            let (schema, id) = (version.schema.guid, version.id);
+            let deleted = if version.is_deleted { ", softly deleted" } else { "" };
+            format!("version {number} of {subject} is schema {schema} with the id {id}{deleted}")
+        }
+        (Key::Version((subject, number)), None) => {
+            format!("a tombstone for version {number} of {subject}")
+        }
+        (Key::DeleteSubject(subject), Some(Value::Number(last))) => {
+            format!("{subject} is softly deleted up to version {last}")
+        }
+        (Key::HighestId(_), Some(Value::Number(id))) => format!("the highest id is {id}"),
+        _ => "a record that no client has asked for".to_owned(),
     }
 }
 
