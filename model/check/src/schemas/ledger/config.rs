@@ -2,6 +2,7 @@
 
 use kraft_model::schemas::Mode::{Import, ReadOnly, ReadOnlyOverride, ReadWrite};
 
+use super::LedgerModel;
 use super::foreign::Foreign;
 use super::menus::{
     FULL, NONE, NORMALIZE, beginnings, configure, delete, delete_all, deletions, force,
@@ -13,28 +14,7 @@ use super::request::Wanted;
 use super::state::Input;
 use super::world::Scope::{Eu, EuLine, EuOrder, Global, Home, Line, Order};
 use super::world::Text::{A, B, OnBoth, OnEu, OnFirst, OnHome, Twin};
-use crate::frame::Witness;
 use crate::{Configuration, Mutated, Tier, configuration};
-
-/// One configuration of the model.
-#[derive(Clone, Debug)]
-pub(super) struct LedgerModel {
-    pub name: &'static str,
-    pub rules: Mutated,
-    /// These inputs come before all others.
-    pub prelude: &'static [Input],
-    /// Up to `depth` of these inputs lead to the states.
-    pub steps: &'static [Input],
-    pub depth: u8,
-    /// These inputs are judged in each state, and lead to no new one.
-    pub probes: &'static [fn() -> Vec<Input>],
-    /// Other registries write whatever they like. Then nothing is promised about compaction and references.
-    pub has_unruly_writers: bool,
-    /// Whether a registration or the mode `IMPORT` may drop a softly deleted version to which an import refers.
-    /// R5 does not hold then.
-    pub replaces_referenced: bool,
-    pub witnesses: &'static [Witness<LedgerModel>],
-}
 
 pub(super) const VERSIONS: LedgerModel = LedgerModel {
     name: "schemas-versions",

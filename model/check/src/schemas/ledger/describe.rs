@@ -3,7 +3,7 @@
 use kraft_model::schemas::{Mode, Outcome, Refusal};
 
 use super::Action;
-use super::config::LedgerModel;
+use super::LedgerModel;
 use super::foreign::Foreign;
 use super::invariants::INVARIANTS;
 use super::request::{Deletion, Members, Request, Wanted};

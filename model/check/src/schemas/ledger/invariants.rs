@@ -1,6 +1,6 @@
 //! The invariants. Most are judged during a step, which leaves its findings in the state.
 
-use super::config::LedgerModel;
+use super::LedgerModel;
 use crate::frame::Invariant;
 
 pub(super) const ANSWERED: &str = "a request gets one response, and success only after its commit";

@@ -26,13 +26,33 @@ mod world;
 
 pub(super) use config::configurations;
 
-use crate::frame::{model, properties};
+use crate::Mutated;
+use crate::frame::{Witness, model, properties};
 use crate::judged::Move;
-use config::LedgerModel;
 use invariants::INVARIANTS;
 use state::{Input, State};
 
 type Action = Move<Input>;
+
+/// One configuration of the model.
+#[derive(Clone, Debug)]
+struct LedgerModel {
+    name: &'static str,
+    rules: Mutated,
+    /// These inputs come before all others.
+    prelude: &'static [Input],
+    /// Up to `depth` of these inputs lead to the states.
+    steps: &'static [Input],
+    depth: u8,
+    /// These inputs are judged in each state, and lead to no new one.
+    probes: &'static [fn() -> Vec<Input>],
+    /// Other registries write whatever they like. Then nothing is promised about compaction and references.
+    has_unruly_writers: bool,
+    /// Whether a registration or the mode `IMPORT` may drop a softly deleted version to which an import refers.
+    /// R5 does not hold then.
+    replaces_referenced: bool,
+    witnesses: &'static [Witness<LedgerModel>],
+}
 
 model!(LedgerModel {
     initial: State::initial,

@@ -3,7 +3,8 @@
 use kraft_model::Bug;
 use kraft_model::schemas::Mode;
 
-use super::config::{IMPORTED_REFERENCES, LedgerModel, REFERENCES, SPELLINGS, VERDICTS, VERSIONS};
+use super::LedgerModel;
+use super::config::{IMPORTED_REFERENCES, REFERENCES, SPELLINGS, VERDICTS, VERSIONS};
 use super::invariants::{ALLOWED, ANSWERED, KEPT, NUMBERED, READ, REPEATED, RESOLVED, TRUE_REASON};
 use super::menus::{force, register};
 use super::state::State;

@@ -8,7 +8,7 @@ use kraft_model::schemas::{
 use kraft_model::{Epoch, Offset};
 
 use super::Action;
-use super::config::LedgerModel;
+use super::LedgerModel;
 use super::foreign::Foreign;
 use super::invariants::{ALLOWED, ANSWERED, KEPT, NUMBERED, READ, REPEATED, RESOLVED, TRUE_REASON};
 use super::queries::{compare, compare_names};
