@@ -11,7 +11,7 @@ use kraft_model::{ErrorCode, Offset};
 use crate::shared::Shared;
 
 /// The largest number of records.
-const RECORDS: usize = 4;
+pub(crate) const RECORDS: usize = 4;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Observed {

@@ -53,6 +53,7 @@ use stateright::Property;
 
 use crate::frame::model;
 use crate::observed::{has_each_record_once, logs_agree};
+use crate::replica::queries::{COMMITTED, CONTINUES, LATEST, Query};
 use crate::replica::{ACKNOWLEDGED, AGREE, COMPLETE, HIGH_WATERMARK, ONCE, SAME};
 use kraft_model::invariant::replica as invariant;
 use kraft_model::metadata::{Effect, Event, Response};
@@ -94,6 +95,25 @@ fn properties(model: &ClusterModel) -> Vec<Property<ClusterModel>> {
         }),
         Property::always(PREVIOUS_EPOCH, |_, state: &State| previous_epochs_are_current(state)),
         Property::always(NO_VIOLATION, |_, state: &State| state.history.violation.is_none()),
+        Property::always(LATEST, |_, state: &State| {
+            state
+                .brokers
+                .iter()
+                .filter_map(|broker| query(state, broker))
+                .all(Query::latest_is_current)
+        }),
+        Property::always(CONTINUES, |_, state: &State| {
+            electable(state)
+                .filter_map(|broker| query(state, broker))
+                .all(Query::consumers_continue)
+        }),
+        Property::always(COMMITTED, |_, state: &State| {
+            state
+                .brokers
+                .iter()
+                .filter_map(|broker| query(state, broker))
+                .all(Query::offers_only_committed)
+        }),
     ];
     all.retain(|invariant| model.only.is_none_or(|only| only == invariant.name));
     all.extend(
@@ -107,6 +127,15 @@ pub(super) const COUNTED: &str = "a leader counts every member of the ISR";
 pub(super) const DECIDED: &str = "a leader waits only for decisions that are committed";
 pub(super) const PREVIOUS_EPOCH: &str = "a broker that has lost nothing reports its last epoch";
 pub(super) const NO_VIOLATION: &str = "no machine reports a violation";
+
+fn query<'a>(state: &'a State, broker: &'a Broker) -> Option<Query<'a>> {
+    Some(Query {
+        replica: broker.replica.as_ref()?,
+        log: broker.disk.as_ref()?,
+        leader_epoch: state.partition().leader_epoch,
+        observed: &state.history.observed,
+    })
+}
 
 /// The replicas that can be elected according to the committed metadata, and with their present
 /// logs.

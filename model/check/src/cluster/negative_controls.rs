@@ -10,6 +10,7 @@ use crate::negative_control::{
     Check, assert_misses, by_bug, finds_violation, in_model, in_state, invariants_of,
     negative_controls, with_bug,
 };
+use crate::replica::queries::{COMMITTED, CONTINUES, LATEST};
 use kraft_model::Bug;
 use kraft_model::invariant::replica as invariant;
 
@@ -55,6 +56,18 @@ negative_controls! {
         PREVIOUS_EPOCH => by_bug(Bug::ForgetRegistration, UNFINISHED),
     a_violation_that_a_controller_reports_is_detected: NO_VIOLATION =>
         by_bug(Bug::KeepOverlay, small(Budget { failovers: 2, fences: 1, ..NO_RECORD })),
+    /// A consumer has read a record that the leader does not count.
+    a_falling_latest_offset_is_detected: LATEST =>
+        in_state(PRODUCER, |state| state.history.observed.shown.push(Default::default())),
+    a_consumer_that_is_sent_back_is_detected: CONTINUES => in_model(commits_early()),
+    an_offer_of_uncommitted_records_is_detected: COMMITTED => in_state(PRODUCER, forget_a_commit),
+}
+
+fn forget_a_commit(state: &mut State) {
+    PRODUCER.append(state, 0);
+    PRODUCER.fetch(state, 1, false);
+    PRODUCER.fetch(state, 1, false);
+    state.history.observed.shown.clear();
 }
 
 /// A follower in the ISR has to truncate a committed record.

@@ -232,6 +232,7 @@ impl ClusterModel {
                     self.step(state, index, replica::Event::View(Box::new(*view)));
                 }
                 None if state.brokers[index].replica.is_some() => {
+                    self.step(state, index, replica::Event::ReplicaRemoved);
                     state.brokers[index].change(|broker| {
                         (broker.replica, broker.disk) = (None, None);
                     });

@@ -50,7 +50,7 @@ pub enum Action {
     LoseAlter {
         leader: u8,
     },
-    /// A leader repeats a refused proposal.
+    /// A leader repeats a refused or unanswered proposal.
     RetryAlter {
         leader: u8,
     },
@@ -82,5 +82,35 @@ pub enum Action {
     /// The controller gets the replica's report: the end of its log, or its resignation.
     Report {
         broker: u8,
+    },
+    /// A client sends the next record, and expects no response.
+    AppendWithAcks0 {
+        leader: u8,
+    },
+    /// A client sends the next record, and waits only for the leader's log.
+    AppendWithAcks1 {
+        leader: u8,
+    },
+    /// A produce request times out. `place` counts the leader's open requests from the oldest.
+    ExpireRequest {
+        leader: u8,
+        place: u8,
+    },
+    /// The leader's lag timer for this follower runs out.
+    ExpireLag {
+        leader: u8,
+        follower: u8,
+    },
+    /// The leader stops waiting for the response to its AlterPartition.
+    ExpireAlter {
+        leader: u8,
+    },
+    /// The follower learns that its fetch will get no response.
+    FailFetch {
+        follower: u8,
+    },
+    /// An administrator deletes all committed records.
+    DeleteRecords {
+        leader: u8,
     },
 }

@@ -13,6 +13,7 @@ impl ReplicaModel {
             self.list_controller_actions(state, index, all);
             if broker.is_up() {
                 self.list_broker_actions(state, index, broker, all);
+                self.list_shell_actions(state, index, all);
             } else {
                 all.push(Action::Restart { broker: index });
             }
@@ -63,7 +64,8 @@ impl ReplicaModel {
                     all.push(Action::FindSilent { leader: index, follower });
                 }
             }
-            if broker.replica.is_rolled_back() {
+            let shell = state.shell(usize::from(index));
+            if shell.map_or(broker.replica.is_rolled_back(), |shell| shell.has_retry_timer) {
                 all.push(Action::RetryAlter { leader: index });
             }
         }
@@ -151,7 +153,7 @@ impl ReplicaModel {
 
 /// Whether replaying the metadata has an effect on the replica. For a follower only leader and
 /// leader epoch matter.
-fn reacts_to(broker: &Broker, controller: &Controller) -> bool {
+pub(super) fn reacts_to(broker: &Broker, controller: &Controller) -> bool {
     if broker.replica.is_leader() {
         !controller.is_known_as(broker.replica.known())
     } else {

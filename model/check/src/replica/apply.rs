@@ -5,16 +5,16 @@ use std::rc::Rc;
 
 use kraft_model::invariant::replica::leaders_high_watermark_never_falls;
 use kraft_model::log::{Extent, Log};
-use kraft_model::replica::small_log::{SmallBatch, SmallKind};
+use kraft_model::replica::small_log::SmallBatch;
 use kraft_model::replica::{
-    Acks, Effects, Event, Fetch, FetchOutcome, Fetched, Objection, Origin, Timer,
+    Acks, Effects, Event, Fetch, FetchOutcome, FetchPosition, Fetched, Objection, Timer,
 };
-use kraft_model::transaction::TransactionVersion;
-use kraft_model::{BrokerEpoch, LeaderEpoch, Offset};
+use kraft_model::{BrokerEpoch, LeaderEpoch, NodeId, Offset};
 
 use super::action::Action;
 use super::config::ReplicaModel;
 use super::controller::{BROKERS, Controller, Stop, node};
+use super::shell::{Shell, Shells};
 use super::state::{AlterMessage, Broker, FetchMessage, History, State};
 use crate::memo::Memo;
 use crate::observed::{alter_response, fetch_outcome, flushes_first, objection, overrules, pauses};
@@ -28,8 +28,15 @@ enum Input {
     Metadata(Shared<Controller>, bool),
 }
 
+/// The key of a cached step.
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct Step {
+    input: Input,
+    has_lag_timers: bool,
+}
+
 thread_local! {
-    static STEPS: RefCell<Memo<Broker, Input, Rc<Effects>>> = RefCell::new(Memo::new(9));
+    static STEPS: RefCell<Memo<Broker, Step, Rc<Effects>>> = RefCell::new(Memo::new(9));
 }
 
 impl ReplicaModel {
@@ -42,6 +49,7 @@ impl ReplicaModel {
             alters: Default::default(),
             history: History::default(),
             left: self.left,
+            shells: self.shells.map(|left| Shared::new(Shells { left, ..Shells::default() })),
         };
         if !self.is_fresh {
             (0..BROKERS).for_each(|index| self.replay(&mut state, index));
@@ -56,7 +64,7 @@ impl ReplicaModel {
 
     pub(super) fn act(&self, state: &mut State, action: Action) {
         match action {
-            Action::Append { leader } => self.append(state, usize::from(leader)),
+            Action::Append { leader } => self.append(state, usize::from(leader), Acks::All),
             Action::Resend { leader } => self.resend(state, usize::from(leader)),
             Action::AppendLate { leader } => self.append_late(state, usize::from(leader)),
             Action::Replay { broker } => self.replay(state, usize::from(broker)),
@@ -78,7 +86,7 @@ impl ReplicaModel {
             }
             Action::LoseAlter { leader } => state.alters[usize::from(leader)] = None,
             Action::RetryAlter { leader } => {
-                self.step(state, usize::from(leader), Event::Timeout(Timer::AlterRetry));
+                self.expire_timer(state, usize::from(leader), Timer::AlterRetry);
             }
             Action::FindSilent { leader, follower } => {
                 self.find_silent(state, usize::from(leader), usize::from(follower));
@@ -110,6 +118,21 @@ impl ReplicaModel {
                 let (index, State { brokers, controller, .. }) = (usize::from(broker), state);
                 controller.change(|it| self.report(it, index, &brokers[index]));
             }
+            Action::AppendWithAcks0 { leader } => {
+                self.append_weakly(state, leader.into(), Acks::None)
+            }
+            Action::AppendWithAcks1 { leader } => {
+                self.append_weakly(state, leader.into(), Acks::Leader)
+            }
+            Action::ExpireRequest { leader, place } => {
+                self.expire_request(state, leader.into(), place.into())
+            }
+            Action::ExpireLag { leader, follower } => {
+                self.expire_lag(state, leader.into(), follower.into())
+            }
+            Action::ExpireAlter { leader } => self.expire_alter(state, leader.into()),
+            Action::FailFetch { follower } => self.fail_fetch(state, follower.into()),
+            Action::DeleteRecords { leader } => self.delete_records(state, leader.into()),
         }
     }
 
@@ -117,54 +140,6 @@ impl ReplicaModel {
         if let Some(report) = broker.replica.log_report(&broker.log) {
             controller.report(index, report, self.rules);
         }
-    }
-
-    /// With an idempotent producer if the model has resends. The marker of a transaction has a higher epoch
-    /// than its record.
-    fn batch(&self, value: u8) -> SmallBatch {
-        let mut batch = SmallBatch::new(value, (self.left.resends > 0).then_some((1, value)));
-        if self.is_transaction {
-            let record = &mut batch.records[0];
-            record.kind = if value == 0 { SmallKind::Transactional } else { SmallKind::Abort };
-            record.producer_epoch = value;
-        }
-        batch
-    }
-
-    fn origin(&self, value: u8) -> Origin {
-        match value {
-            _ if !self.is_transaction => Origin::Client,
-            0 => Origin::Joined { since: Offset::ZERO, version: TransactionVersion::Two },
-            _ => Origin::Marker(TransactionVersion::Two),
-        }
-    }
-
-    fn append(&self, state: &mut State, leader: usize) {
-        let value = self.left.appends - state.left.appends;
-        state.left.appends -= 1;
-        let (request, batch) = (u64::from(value), self.batch(value));
-        let origin = self.origin(value);
-        self.step(state, leader, Event::Append { request, batch, acks: Acks::All, origin });
-    }
-
-    fn resend(&self, state: &mut State, leader: usize) {
-        let value = self.left.appends - state.left.appends - 1;
-        state.left.resends -= 1;
-        let (request, batch) = (u64::from(value), self.batch(value));
-        let origin = self.origin(value);
-        self.step(state, leader, Event::Append { request, batch, acks: Acks::All, origin });
-    }
-
-    /// The leader must refuse the record. Otherwise the history notes it.
-    fn append_late(&self, state: &mut State, leader: usize) {
-        let value = self.left.appends - state.left.appends;
-        state.left.late_appends -= 1;
-        let end = state.brokers[leader].log.end();
-        let decided = LeaderEpoch(state.brokers[leader].replica.leader_epoch().0 - 1);
-        let (request, batch) = (u64::from(value), self.batch(value));
-        let origin = Origin::Coordinator(decided);
-        self.step(state, leader, Event::Append { request, batch, acks: Acks::All, origin });
-        state.history.appended_late |= state.brokers[leader].log.end() != end;
     }
 
     fn replay(&self, state: &mut State, index: usize) {
@@ -246,9 +221,9 @@ impl ReplicaModel {
         let outcome = fetch_outcome(&effects)?;
         let log = &state.brokers[leader].log;
         let outcome = outcome.map(&mut |from| log.read(*from));
-        let known = state.brokers[fetch.follower.0 as usize].replica.high_watermark();
+        let follower = &state.brokers[fetch.follower.0 as usize];
         let position = fetch.position;
-        has_news(&outcome, known).then_some(Fetched { position, outcome })
+        has_news(&outcome, follower).then_some(Fetched { position, outcome })
     }
 
     fn take(&self, state: &mut State, follower: usize, leader: usize) {
@@ -299,6 +274,7 @@ impl ReplicaModel {
     /// arrive.
     fn go_down(&self, state: &mut State, index: usize, stop: Stop) {
         state.brokers[index].change(|broker| broker.go_down(index, stop, self.rules));
+        state.change_shells(|shells| shells.brokers[index] = Shell::default());
         if matches!(state.alters[index].as_deref(), Some(AlterMessage::Response { .. })) {
             state.alters[index] = None;
         }
@@ -318,22 +294,30 @@ impl ReplicaModel {
     }
 
     /// Steps a broker's replica, and updates the history.
-    fn step(&self, state: &mut State, index: usize, event: Event<SmallBatch>) -> Rc<Effects> {
+    pub(super) fn step(
+        &self,
+        state: &mut State,
+        index: usize,
+        event: Event<SmallBatch>,
+    ) -> Rc<Effects> {
         self.step_input(state, index, Input::Event(event))
     }
 
     fn step_input(&self, state: &mut State, index: usize, input: Input) -> Rc<Effects> {
         let State { brokers, history, .. } = state;
         let before = leadership(&brokers[index]);
+        let step = Step { input, has_lag_timers: self.has_lag_timers() };
         let effects = STEPS.with_borrow_mut(|steps| {
-            steps.step(&mut brokers[index], input, |Broker { replica, log, .. }, input| {
-                let event = match input {
+            steps.step(&mut brokers[index], step, |Broker { replica, log, .. }, step| {
+                let event = match step.input {
                     Input::Event(event) => event,
                     Input::Metadata(now, flush) => Event::View(Box::new(now.view(flush))),
                 };
                 let mut effects = Effects::new();
                 replica.step(log, event, &mut effects);
-                replica.forget_irrelevant_state(false);
+                if !(step.has_lag_timers && replica.is_leader()) {
+                    replica.forget_irrelevant_state(false);
+                }
                 Rc::new(effects)
             })
         });
@@ -341,6 +325,7 @@ impl ReplicaModel {
         history.high_watermark_fell |=
             !leaders_high_watermark_never_falls(before, leadership(broker));
         history.observed.note(&**broker, &effects);
+        self.run_effects(state, index, &effects);
         effects
     }
 
@@ -367,9 +352,20 @@ impl ReplicaModel {
             .get_or_insert_with(|| Shared::new(FetchMessage::Request(fetch)));
     }
 
+    pub(super) fn open_fetch(
+        &self,
+        state: &State,
+        index: usize,
+    ) -> Option<(NodeId, FetchPosition)> {
+        match state.shell(index) {
+            Some(shell) => shell.fetch,
+            None => state.brokers[index].replica.fetching(),
+        }
+    }
+
     /// The follower's leader and its next fetch.
     fn wanted(&self, state: &State, index: usize) -> Option<(usize, Fetch)> {
-        let (leader, position) = state.brokers[index].replica.fetching()?;
+        let (leader, position) = self.open_fetch(state, index)?;
         let broker_epoch = state.controller.broker_epoch(index);
         Some((leader.0 as usize, Fetch { follower: node(index), broker_epoch, position }))
     }
@@ -387,11 +383,13 @@ fn leadership(Broker { replica, .. }: &Broker) -> (Option<LeaderEpoch>, Offset) 
 }
 
 /// Whether a response has an effect on the follower. A refusal has none: the follower repeats the
-/// fetch. A fetch without new records and without a higher high watermark is parked.
-fn has_news(outcome: &FetchOutcome<SmallBatch>, known: Offset) -> bool {
+/// fetch. A fetch without new records and without a higher high watermark or start is parked.
+fn has_news(outcome: &FetchOutcome<SmallBatch>, follower: &Broker) -> bool {
     match outcome {
-        FetchOutcome::Records { records, high_watermark, .. } => {
-            records.end() > records.base() || *high_watermark > known
+        FetchOutcome::Records { records, high_watermark, log_start } => {
+            records.end() > records.base()
+                || *high_watermark > follower.replica.high_watermark()
+                || *log_start > follower.log.start()
         }
         FetchOutcome::Diverging(_) | FetchOutcome::OutOfRange { .. } | FetchOutcome::Shorter(_) => {
             true

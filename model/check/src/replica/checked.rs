@@ -24,12 +24,13 @@ impl Checked for ReplicaModel {
             count => format!(", {count} late appends of a coordinator"),
         };
         let fresh = if self.is_fresh { ", a new partition" } else { "" };
+        let shells = self.shells.map(super::ShellBudget::in_words).unwrap_or_default();
         let (level, given) = (old_level(self.level), after_given(self.prelude));
         format!(
             "{BROKERS} brokers, 1 partition, min.insync.replicas {MIN_ISR}, {appends} records, \
              {leader_epochs} leader epochs, {fences} fencings, {silences} silent followers, \
              {clean_stops} stops that lose nothing, {lossy_stops} power failures, {resends} resends, \
-             fetches {fetches}, acknowledged from the {flush}{late}{fresh}{level}{given}"
+             fetches {fetches}, acknowledged from the {flush}{late}{shells}{fresh}{level}{given}"
         )
     }
 

@@ -4,6 +4,8 @@ use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 use kraft_model::LeaderEpoch;
 use kraft_model::metadata::FormatLevel;
 
+use super::shell::ShellBudget;
+use super::shell::config::{ACKS, DELETIONS, LAG, TIMEOUTS};
 use super::state::Budget;
 use super::{Action, COMPARES, RESIGNS, Witness};
 
@@ -23,6 +25,8 @@ pub struct ReplicaModel {
     pub is_fresh: bool,
     pub max_leader_epoch: LeaderEpoch,
     pub left: Budget,
+    /// The bounds of the shells' events, if open requests, timers and deletions are modelled.
+    pub shells: Option<ShellBudget>,
     /// Whether a deposed leader can send an AlterPartition before it replays the change.
     pub expects_stale_leader: bool,
     /// These actions come before all others.
@@ -50,6 +54,7 @@ const NO_FAULTS: ReplicaModel = ReplicaModel {
         lossy_stops: 0,
         late_appends: 0,
     },
+    shells: None,
     expects_stale_leader: true,
     prelude: &[],
     witnesses: &[],
@@ -201,6 +206,10 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(LATE_OBJECTION, Tier::Quick),
         configuration!(SUCCESSOR, Tier::Quick),
         configuration!(OLD_LEVEL, Tier::Quick),
+        configuration!(ACKS, Tier::Quick),
+        configuration!(TIMEOUTS, Tier::Quick),
+        configuration!(LAG, Tier::Quick),
+        configuration!(DELETIONS, Tier::Quick),
         configuration!(OUTAGE, Tier::Full),
         configuration!(FLUSHED, Tier::Full),
         configuration!(RESTARTS_FLUSHED, Tier::Full),

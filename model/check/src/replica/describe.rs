@@ -63,6 +63,26 @@ pub(super) fn sentence(action: Action) -> String {
         }
         Action::Restart { broker } => format!("broker {broker} starts and registers"),
         Action::Report { broker } => format!("broker {broker} reports its log to the controller"),
+        Action::AppendWithAcks0 { leader } => {
+            format!("a client sends a record with acks=0 to broker {leader}")
+        }
+        Action::AppendWithAcks1 { leader } => {
+            format!("a client sends a record with acks=1 to broker {leader}")
+        }
+        Action::ExpireRequest { leader, place } => {
+            let request = if place == 0 { "the oldest" } else { "a later" };
+            format!("{request} produce request at broker {leader} times out")
+        }
+        Action::ExpireLag { leader, follower } => {
+            format!("the lag timer of broker {leader} for broker {follower} runs out")
+        }
+        Action::ExpireAlter { leader } => {
+            format!("the AlterPartition of broker {leader} times out")
+        }
+        Action::FailFetch { follower } => format!("the fetch of broker {follower} fails"),
+        Action::DeleteRecords { leader } => {
+            format!("an administrator deletes the committed records at broker {leader}")
+        }
     }
 }
 
@@ -101,6 +121,14 @@ pub(crate) fn rule(property: &str) -> &'static str {
             "T27: the last stable offset is that of the first record without a committed marker"
         }
         FOLLOW => "I1: the producer state follows from the log, also after a truncation",
-        _ => "",
+        super::LATEST => {
+            "L2, KIP-207: a new leader answers ListOffsets only when it knows what is committed"
+        }
+        super::CONTINUES => "F2, F3: a consumer can continue at every replica in the ISR",
+        super::COMMITTED => "F1, F2: reads and deletions end at the high watermark",
+        super::EXPIRY => {
+            "I2, T30: a producer is kept until it expires, and while its transaction is open"
+        }
+        _ => crate::frame::rule_of(super::shell::invariants::INVARIANTS, property),
     }
 }

@@ -13,6 +13,8 @@
 //! * *Late reports*: the controller gets a replica's report about its log at once. The replica may have old metadata, and
 //!   repeats the report at any time.
 //! * *Late reads*: consumers read every record as soon as a replica returns it.
+//!
+//! The configurations in `shell` do have lag timers, and also timeouts, deletions, and records with acks=0 and acks=1.
 
 mod action;
 mod actions;
@@ -24,7 +26,10 @@ mod controller;
 mod describe;
 #[cfg(test)]
 mod negative_controls;
+mod produce;
 mod projection;
+pub(crate) mod queries;
+mod shell;
 mod state;
 
 pub use action::Action;
@@ -32,6 +37,7 @@ pub use config::{
     FAULTS, FLUSHED, FRESH, IN_FLIGHT, PAGE_CACHE, PRODUCER, RESTARTS, ReplicaModel, SHRINKS,
     TRANSACTION, configurations, mutations,
 };
+pub use shell::ShellBudget;
 pub use state::{Budget, State};
 
 pub(crate) use describe::rule;
@@ -47,6 +53,7 @@ use kraft_model::replica::small_log::SmallLog;
 use kraft_model::{ErrorCode, LeaderEpoch};
 
 use controller::{BROKERS, node};
+use queries::{COMMITTED, CONTINUES, LATEST, Query};
 use state::AlterMessage;
 
 model!(ReplicaModel {
@@ -87,7 +94,26 @@ fn properties(model: &ReplicaModel) -> Vec<Property<ReplicaModel>> {
         Property::always(STABLE, |model: &ReplicaModel, state: &State| {
             !model.is_transaction || last_stable_follows_the_log(state)
         }),
+        Property::always(LATEST, |_, state: &State| {
+            state.brokers.iter().map(|broker| query(state, broker)).all(Query::latest_is_current)
+        }),
+        Property::always(CONTINUES, |_, state: &State| {
+            electable(state).map(|broker| query(state, broker)).all(Query::consumers_continue)
+        }),
+        Property::always(COMMITTED, |_, state: &State| {
+            state
+                .brokers
+                .iter()
+                .map(|broker| query(state, broker))
+                .all(Query::offers_only_committed)
+        }),
     ];
+    if model.left.resends > 0 {
+        all.push(Property::always(EXPIRY, ReplicaModel::expiry_is_harmless));
+    }
+    if model.shells.is_some() {
+        all.extend(crate::frame::properties(shell::invariants::INVARIANTS, []));
+    }
     all.extend(model.witnesses());
     all
 }
@@ -105,6 +131,17 @@ pub(crate) const ONCE: &str = "an idempotent producer's records appear once and 
 pub(super) const FOLLOW: &str = "a replica's producer state matches its log";
 
 pub(super) const STABLE: &str = "consumers read a transaction only when its marker is committed";
+
+const EXPIRY: &str = "forgetting idle producers admits no duplicate and ends no transaction";
+
+fn query<'a>(state: &'a State, broker: &'a Broker) -> Query<'a> {
+    Query {
+        replica: &broker.replica,
+        log: &broker.log,
+        leader_epoch: state.controller.partition.leader_epoch,
+        observed: &state.history.observed,
+    }
+}
 
 /// The replicas that can be elected with their present logs. A broker that is down has to register
 /// first, which removes it from the candidates if it has lost records.

@@ -1,10 +1,14 @@
 //! Tests that each invariant of the replica model can fail: see [`crate::negative_control`].
 
 use super::config::{COORDINATOR, TRANSACTION, small};
+use super::queries::{COMMITTED, CONTINUES, LATEST};
+use super::shell::Produce;
+use super::shell::config::{ACKS, DELETIONS, LAG, TIMEOUTS};
+use super::shell::invariants::{DELETED, PROGRESS, REMOVED, TRUTHFUL};
 use super::state::{Budget, State};
 use super::{
-    ACKNOWLEDGED, ACTIVE, AGREE, COMPLETE, FOLLOW, HIGH_WATERMARK, ONCE, PRODUCER, ReplicaModel,
-    SAME, STABLE, TIMELY, electable,
+    ACKNOWLEDGED, ACTIVE, AGREE, Action, COMPLETE, EXPIRY, FOLLOW, HIGH_WATERMARK, ONCE, PRODUCER,
+    ReplicaModel, SAME, STABLE, TIMELY, electable,
 };
 use crate::negative_control::{
     Check, assert_misses, by_bug, finds_violation, in_model, in_state, invariants_of,
@@ -12,6 +16,7 @@ use crate::negative_control::{
 };
 use kraft_model::Bug;
 use kraft_model::invariant::replica as invariant;
+use kraft_model::replica::Acks;
 
 /// A follower without a committed record joins the ISR, and can be elected.
 fn joins_early() -> ReplicaModel {
@@ -33,7 +38,7 @@ fn sends_twice() -> ReplicaModel {
 }
 
 negative_controls! {
-    invariants_of(&PRODUCER);
+    invariants_of(&TIMEOUTS);
 
     an_acknowledged_record_that_can_be_lost_is_detected: ACKNOWLEDGED => in_model(joins_early()),
     a_read_record_that_can_be_lost_is_detected: COMPLETE => in_model(joins_early()),
@@ -50,6 +55,34 @@ negative_controls! {
     a_record_that_appears_twice_is_detected: ONCE => in_model(sends_twice()),
     a_producer_state_without_its_records_is_detected:
         FOLLOW => by_bug(Bug::KeepProducerState, PRODUCER),
+    a_falling_latest_offset_is_detected: LATEST => by_bug(Bug::ElectAnyReplica, small(2, 1, 2)),
+    a_consumer_that_is_sent_back_is_detected: CONTINUES => in_model(joins_early()),
+    an_offer_of_uncommitted_records_is_detected: COMMITTED => in_state(PRODUCER, forget_a_commit),
+    a_duplicate_before_the_expiry_is_detected: EXPIRY => in_model(sends_twice()),
+    an_acknowledgement_before_the_flush_is_detected: TRUTHFUL => in_state(ACKS, skip_the_flush),
+    a_deleted_record_that_can_return_is_detected:
+        DELETED => by_bug(Bug::ConfirmDeletionAtOnce, DELETIONS),
+    a_request_that_outlasts_its_replica_is_detected: REMOVED => in_state(ACKS, overlook_a_request),
+    a_write_that_waits_for_ever_is_detected: PROGRESS => by_bug(Bug::KeepLaggingFollower, LAG),
+}
+
+fn forget_a_commit(state: &mut State) {
+    PRODUCER.act(state, Action::Append { leader: 0 });
+    for follower in [1, 1, 2, 2] {
+        PRODUCER.act(state, Action::Fetch { follower, leader: 0 });
+    }
+    state.history.observed.shown.clear();
+}
+
+/// The leader gets metadata that demands no flush.
+fn skip_the_flush(state: &mut State) {
+    ReplicaModel { flush: false, ..ACKS }.act(state, Action::Replay { broker: 0 });
+    ACKS.act(state, Action::AppendWithAcks1 { leader: 0 });
+}
+
+fn overlook_a_request(state: &mut State) {
+    let request = Produce { value: 0, acks: Acks::All };
+    state.change_shells(|shells| shells.brokers[0].requests.push(request));
 }
 
 fn append_in_later_epoch(invariant: &'static str) {

@@ -11,6 +11,7 @@ use kraft_model::replica::{DataLog, Fetch, Fetched, Objection, Replica, initial_
 use kraft_model::{BrokerEpoch, ErrorCode, Offset, TopicPartition};
 
 use super::controller::{BROKERS, Controller, Stop, node};
+use super::shell::Shells;
 use crate::Mutated;
 use crate::observed::Observed;
 
@@ -26,12 +27,14 @@ pub struct State {
     pub alters: [Option<Shared<AlterMessage>>; BROKERS],
     pub history: History,
     pub left: Budget,
+    /// Only some configurations model the shells.
+    pub shells: Option<Shared<Shells>>,
 }
 
 /// Hashes one word, made from the digests of the parts.
 impl Hash for State {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        let State { brokers, controller, fetches, alters, history, left } = self;
+        let State { brokers, controller, fetches, alters, history, left, shells } = self;
         let mut all = Digest::default();
         brokers.iter().for_each(|broker| broker.hash(&mut all));
         controller.hash(&mut all);
@@ -39,6 +42,7 @@ impl Hash for State {
         alters.iter().for_each(|alter| Shared::hash_if_some(alter, &mut all));
         history.hash(&mut all);
         left.hash(&mut all);
+        Shared::hash_if_some(shells, &mut all);
         state.write_u64(all.finish());
     }
 }
