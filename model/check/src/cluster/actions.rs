@@ -119,6 +119,9 @@ impl ClusterModel {
                 }
             }
         }
+        if let Some(given) = self.opening.get(usize::from(state.opened)) {
+            all.retain(|action| action == given);
+        }
     }
 
     fn list_quorum_actions(&self, state: &State, all: &mut Vec<Action>) {

@@ -44,6 +44,7 @@ impl ClusterModel {
             late_copy: None,
             history: History::default(),
             left: Budget::default(),
+            opened: 0,
         };
         self.control(&mut state, Event::Lead { epoch: Epoch(1), next: START });
         (0..BROKERS).for_each(|index| self.start(&mut state, index));

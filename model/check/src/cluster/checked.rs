@@ -18,12 +18,18 @@ impl Checked for ClusterModel {
         let (min_isr, replicas) = (self.min_isr, self.replicas.len());
         let fresh = if self.is_fresh { ", a new partition" } else { "" };
         let level = crate::frame::old_level(self.level);
+        let lost = if self.loses_responses { ", lost fetch responses" } else { "" };
+        let given = match self.opening.len() {
+            0 => String::new(),
+            count => format!(", the first {count} steps are given"),
+        };
         format!(
             "{BROKERS} brokers, 2 controllers, 1 partition on {replicas}, min.insync.replicas \
              {min_isr}, {appends} records, {failovers} controller failovers, {fences} sessions run \
              out, {silences} silent followers, {clean_stops} clean stops, {kills} kills, \
              {lossy_stops} power failures, {reassignments} reassignments, {configs} changes of \
-             min.insync.replicas, {repeats} repeated requests, {resends} resends{fresh}{level}"
+             min.insync.replicas, {repeats} repeated requests, {resends} resends\
+             {lost}{fresh}{level}{given}"
         )
     }
 

@@ -6,8 +6,8 @@ use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 
 use super::state::Budget;
 use super::{
-    ACKNOWLEDGED, DEPOSED, ELR_KEPT, FAILOVER_COMMITS, ISR_REGROWN, LATER_LEADER, LONGEST_LOG,
-    MOVED, REPEATED, SENT_AGAIN, STALE_BROKER, STALE_LEADER, Witness,
+    ACKNOWLEDGED, Action, DEPOSED, ELR_KEPT, FAILOVER_COMMITS, ISR_REGROWN, LATER_LEADER,
+    LONGEST_LOG, MOVED, REPEATED, Receiver, SENT_AGAIN, STALE_BROKER, STALE_LEADER, Witness,
 };
 
 /// One configuration of the model.
@@ -35,6 +35,8 @@ pub struct ClusterModel {
     /// The only invariant to check. `None` checks all.
     pub only: Option<&'static str>,
     pub left: Budget,
+    /// Every run begins with these actions. They are ordinary steps of a counterexample.
+    pub opening: &'static [Action],
     pub witnesses: &'static [Witness],
 }
 
@@ -66,6 +68,7 @@ const NO_FAULTS: ClusterModel = ClusterModel {
     loses_responses: false,
     only: None,
     left: ONE_RECORD,
+    opening: &[],
     witnesses: &[],
 };
 
@@ -231,6 +234,12 @@ const REMOVED_REPLICA: ClusterModel = ClusterModel {
     replicas: &[0, 1],
     targets: &[Some(&[2]), Some(&[2, 0])],
     left: Budget { clean_stops: 1, reassignments: 2, ..ONE_RECORD },
+    opening: &[
+        Action::Reassign,
+        Action::Replay { broker: 0 },
+        Action::Replay { broker: 2 },
+        Action::Stop { broker: 2 },
+    ],
     only: Some(ACKNOWLEDGED),
     ..NO_FAULTS
 };
@@ -239,8 +248,28 @@ const REMOVED_REPLICA: ClusterModel = ClusterModel {
 const LEADER_LEAVES: ClusterModel = ClusterModel {
     targets: &[Some(&[2, 1])],
     left: Budget { fences: 1, lossy_stops: 1, reassignments: 1, ..ONE_RECORD },
+    opening: &[
+        Action::ExpireSession { broker: 1 },
+        Action::Replay { broker: 0 },
+        Action::Append { leader: 0 },
+        Action::Fetch { follower: 2, lost: false },
+        Action::Fetch { follower: 2, lost: false },
+        Action::Reassign,
+    ],
     ..NO_FAULTS
 };
+
+/// The leader removes broker 1 from the ISR.
+const SHRINK: &[Action] = &[
+    Action::FindSilent { leader: 0, follower: 1 },
+    Action::Decide { leader: 0, to: Receiver::Active },
+    Action::ReceiveAlterResponse { leader: 0 },
+    Action::Replay { broker: 0 },
+];
+
+/// A follower returns to the ISR while a broker loses power.
+const REJOINS: ClusterModel =
+    ClusterModel { opening: SHRINK, ..small(Budget { silences: 1, ..ONE_LOST }) };
 
 const TWO_REPLICAS: ClusterModel = ClusterModel { replicas: &[0, 1], ..NO_FAULTS };
 
@@ -268,19 +297,29 @@ pub fn mutations() -> Vec<Mutation> {
             UncleanKeepsElr,
             ClusterModel { left: Budget { fences: 1, ..ONE_LOST }, ..TWO_REPLICAS }
         ),
-        mutation!(StaleAlterPartition, small(Budget { fences: 2, silences: 1, ..NO_RECORD })),
+        mutation!(StaleAlterPartition, small(Budget { fences: 1, silences: 1, ..NO_RECORD })),
         mutation!(GrantBeforeRecord, MIN_ISR),
         mutation!(
             JoinBeforeEpochStart,
-            ClusterModel { loses_responses: true, ..small(Budget { fences: 1, ..ONE_SILENT }) }
+            ClusterModel {
+                loses_responses: true,
+                opening: SHRINK,
+                ..small(Budget { fences: 1, ..ONE_SILENT })
+            }
         ),
-        mutation!(AnyBrokerEpochJoins, small(Budget { silences: 1, ..ONE_LOST })),
+        mutation!(AnyBrokerEpochJoins, REJOINS),
         mutation!(ElectDeadLastLeader, ALONE),
         mutation!(ReplyBeforeCommit, small(Budget { failovers: 1, ..ONE_SILENT })),
         mutation!(KeepOverlay, small(Budget { failovers: 2, fences: 1, ..NO_RECORD })),
         mutation!(ViewWithoutRegistration, small(ONE_LOST)),
         mutation!(ForgetRegistration, UNFINISHED),
-        mutation!(RefuseWithoutTrace, small(Budget { fences: 1, repeats: 1, ..ONE_SILENT })),
+        mutation!(
+            RefuseWithoutTrace,
+            ClusterModel {
+                opening: SHRINK,
+                ..small(Budget { fences: 1, repeats: 1, ..ONE_SILENT })
+            }
+        ),
         mutation!(AppendUnderMinIsr, Survives, small(Budget { fences: 1, ..ONE_SILENT })),
         mutation!(UnfenceAtOnce, Survives, BACK_FROM_THE_ELR),
     ]

@@ -67,6 +67,9 @@ model!(ClusterModel {
     actions: Self::list_actions,
     next: |model, before, action| {
         let mut state = before.clone();
+        if usize::from(state.opened) < model.opening.len() {
+            state.opened += 1;
+        }
         model.act(&mut state, action);
         model.run_immediate_steps(&mut state);
         Some(state)

@@ -30,6 +30,8 @@ pub struct State {
     pub late_copy: Option<Shared<LateCopy>>,
     pub history: History,
     pub left: Budget,
+    /// How many actions of the model's opening have happened.
+    pub opened: u8,
 }
 
 /// A quorum as the `quorum` model has shown it: a committed prefix that never changes, and the

@@ -230,26 +230,30 @@ pub(super) const fn small(leader_epochs: i32, appends: u8, fences: u8) -> Replic
     }
 }
 
-const ONE_CRASH: ReplicaModel =
-    ReplicaModel { left: Budget { lossy_stops: 1, ..small(3, 1, 2).left }, ..small(3, 1, 2) };
+/// The leader is alone in the ISR, and a broker loses power.
+const ONE_CRASH: ReplicaModel = ReplicaModel {
+    left: Budget { lossy_stops: 1, ..small(3, 1, 2).left },
+    prelude: &[Action::Fence { broker: 1 }, Action::Fence { broker: 2 }],
+    ..small(3, 1, 2)
+};
 
 /// A coordinator whose broker has lost and regained the leadership.
 pub(super) const COORDINATOR: ReplicaModel =
     ReplicaModel { left: Budget { late_appends: 1, ..small(2, 1, 1).left }, ..small(2, 1, 1) };
 
-const LATE_FETCH: ReplicaModel = ReplicaModel { fetches_in_flight: true, ..small(2, 2, 2) };
+const LATE_FETCH: ReplicaModel = ReplicaModel { fetches_in_flight: true, ..small(2, 2, 1) };
 
 /// The known bugs of a replica, each with a configuration that shows its effect.
 pub fn mutations() -> Vec<Mutation> {
     vec![
-        mutation!(HwOverCommittedIsr, small(3, 1, 2)),
-        mutation!(TruncateToHighWatermark, small(3, 2, 2)),
+        mutation!(HwOverCommittedIsr, small(3, 1, 1)),
+        mutation!(TruncateToHighWatermark, small(3, 2, 1)),
         mutation!(HwUnderMinIsr, ONE_CRASH),
         mutation!(FencedJoinsIsr, small(2, 1, 1)),
-        mutation!(SkipPartitionEpoch, small(3, 1, 2)),
+        mutation!(SkipPartitionEpoch, small(1, 1, 2)),
         mutation!(StaleFetchResponse, LATE_FETCH),
         mutation!(JoinBelowHighWatermark, small(3, 1, 1)),
-        mutation!(KeepFollowerState, small(3, 2, 2)),
+        mutation!(KeepFollowerState, small(3, 2, 1)),
         mutation!(SkipSequenceCheck, PRODUCER),
         mutation!(KeepProducerState, PRODUCER),
         mutation!(DuplicateAboveHighWatermark, PRODUCER),
@@ -259,6 +263,6 @@ pub fn mutations() -> Vec<Mutation> {
         mutation!(AppendInLaterEpoch, COORDINATOR),
         mutation!(IgnoreDivergence, small(2, 2, 1)),
         mutation!(SuccessorUnflushed, SUCCESSOR),
-        mutation!(ElectAnyReplica, small(3, 1, 2)),
+        mutation!(ElectAnyReplica, small(2, 1, 2)),
     ]
 }
