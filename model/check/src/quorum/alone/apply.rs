@@ -122,6 +122,13 @@ impl Known {
                 Effect::LeaderChanged { leader, .. } if leader == Some(id(ME)) => {
                     self.term = Term { start: before.log.end(), ..Term::default() };
                 }
+                Effect::VotersChanged => {
+                    let is_gone =
+                        |node: &NodeId| machine.voters().iter().all(|voter| voter.id != *node);
+                    for at in before.voters().filter(is_gone).map(index) {
+                        (self.term.ends[at], self.term.heard[at]) = (None, false);
+                    }
+                }
                 Effect::ChangeVotersResponse { .. } => self.term.change = None,
                 Effect::Send { ref message, .. } => match message {
                     Message::Vote(vote) => self.round = Some(Round::new(vote.pre_vote)),

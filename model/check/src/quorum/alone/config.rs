@@ -8,6 +8,7 @@ use super::known::ME;
 use super::state::{Input, State};
 use crate::frame::Witness;
 use crate::judged::Menu;
+use crate::quorum::keys::id;
 use crate::{Configuration, Mutated, Tier, configuration};
 
 #[derive(Clone)]
@@ -126,6 +127,26 @@ pub(super) const CHANGING: AloneModel = AloneModel {
     ..LEADING
 };
 
+const REPLACING: AloneModel = AloneModel {
+    name: "quorum-alone-replacements",
+    about: "3 voters and an observer; any two changes, which can time out, and fetches that must not count",
+    voters: &[0, ME, 2],
+    steps: &[writes, any_change::<4>, fetches::<0>, fetches::<2>, fetches::<3>],
+    probes: &[false_progress, usurpers, timeouts],
+    witnesses: &[("a voter is replaced", |_, state| state.voters().eq([ME, 2, 3].map(id)))],
+    ..CHANGING
+};
+
+const GROWING: AloneModel = AloneModel {
+    name: "quorum-alone-growth",
+    about: "1 voter and an observer; any changes between other records, and a snapshot",
+    voters: &[ME],
+    records: 6,
+    steps: &[proposals, writes, snapshots, any_change::<2>, fetches::<0>],
+    witnesses: &[("the only voter is replaced", |_, state| state.voters().eq([id(0)]))],
+    ..REPLACING
+};
+
 pub(crate) fn configurations() -> Vec<Configuration> {
     vec![
         configuration!(ELECTIONS, Tier::Quick),
@@ -134,5 +155,7 @@ pub(crate) fn configurations() -> Vec<Configuration> {
         configuration!(NEWCOMER, Tier::Quick),
         configuration!(LEADING, Tier::Quick),
         configuration!(CHANGING, Tier::Quick),
+        configuration!(REPLACING, Tier::Quick),
+        configuration!(GROWING, Tier::Quick),
     ]
 }

@@ -7,7 +7,7 @@ use kraft_model::raft::{
 };
 use kraft_model::{Epoch, ErrorCode, Offset};
 
-use super::known::ME;
+use super::known::{CHANGE_ID, ME};
 use super::state::{Input, State};
 use crate::quorum::keys::{id, index, key, second_key};
 use crate::quorum::record::{Record, Run, VoterMask};
@@ -275,6 +275,58 @@ pub(super) fn changes(state: &State, all: &mut Vec<Input>) {
     let is_first = state.machine.voters_at() < Some(state.known.term.start);
     if is_active(state) && is_first && state.known.term.change.is_none() {
         let changes = [VoterChange::Add(key(0)), VoterChange::Remove(key(ME))];
-        all.extend(changes.map(|change| Input::Event(Event::ChangeVoters { id: 0, change })));
+        all.extend(
+            changes.map(|change| Input::Event(Event::ChangeVoters { id: CHANGE_ID, change })),
+        );
     }
+}
+
+/// One of the first `NODES` nodes is added or removed, or the leader gets new endpoints. A change in progress times out.
+pub(super) fn any_change<const NODES: usize>(state: &State, all: &mut Vec<Input>) {
+    let State { machine, known, .. } = state;
+    if known.term.change.is_some() {
+        return all.push(Input::Event(Event::Timeout(Timer::VoterChange)));
+    }
+    if !is_active(state) || machine.voters_at() >= Some(machine.high_watermark()) {
+        return;
+    }
+    let toggled = (0..NODES).map(key).filter(|&node| machine.voters() != [node]).map(|node| {
+        if state.is_voter(node.id) { VoterChange::Remove(node) } else { VoterChange::Add(node) }
+    });
+    let changes = toggled.chain([VoterChange::Update(key(ME))]);
+    all.extend(changes.map(|change| Input::Event(Event::ChangeVoters { id: CHANGE_ID, change })));
+}
+
+/// Fetches from the log's end that must not count: of another epoch, from another disk, and after other records.
+pub(super) fn false_progress(state: &State, all: &mut Vec<Input>) {
+    let State { machine, log, known, .. } = state;
+    let ([last, epoch, next], high_watermark) = (epochs(state), machine.high_watermark());
+    for from in [0, WITNESS].into_iter().filter(|_| known.term.change.is_some()) {
+        let right = Fetch {
+            epoch,
+            replica: key(from),
+            offset: log.end(),
+            last_epoch: epoch,
+            high_watermark,
+        };
+        let wrong = [
+            Fetch { epoch: last, ..right },
+            Fetch { epoch: next, ..right },
+            Fetch { replica: second_key(from), ..right },
+            Fetch { last_epoch: last, ..right },
+        ];
+        all.extend(wrong.map(|fetch| received(from, Message::Fetch(fetch))));
+        // The records after a snapshot are still to come.
+        if let Some(snapshot) = log.snapshot().filter(|_| !state.is_voter(id(from))) {
+            let chunk = FetchSnapshot { epoch, replica: key(from), snapshot, position: 0 };
+            all.push(received(from, Message::FetchSnapshot(chunk)));
+        }
+    }
+}
+
+/// A voter campaigns against this leader in the next epoch.
+pub(super) fn usurpers(state: &State, all: &mut Vec<Input>) {
+    let [.., next] = epochs(state);
+    let rival = other_voters(state).next().filter(|_| state.machine.is_leader());
+    all.extend(rival.map(|from| received(from, Message::Vote(vote(state, from, next)))));
 }

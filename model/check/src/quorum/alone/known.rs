@@ -10,6 +10,9 @@ use crate::quorum::state::Timers;
 /// The node's index. It is not the first, so that its position among the voters can change.
 pub(super) const ME: usize = 1;
 
+/// The id of each request to change the voters.
+pub(super) const CHANGE_ID: u64 = 7;
+
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Known {
     pub stored: StoredState,

@@ -8,8 +8,8 @@ use kraft_model::raft::{
 };
 use kraft_model::{NodeId, Offset};
 
-use super::known::ME;
-use super::state::{State, Step};
+use super::known::{CHANGE_ID, ME};
+use super::state::{Input, State, Step};
 use crate::judged::{Verdict, ensure};
 use crate::quorum::keys::{id, index};
 
@@ -33,7 +33,7 @@ pub(super) fn fetches(step: &Step<'_>) -> Verdict {
     let is_timed = is_postponed == is_followed || step.has(&Effect::VotersChanged);
     ensure(is_timed, "not just the fetches of a majority postpone its resignation")?;
     let outcome = match log.snapshot() {
-        _ if !after.machine.is_leader() => return Ok(()),
+        _ if !after.machine.is_leader() || before.is_foreign(&fetch) => return Ok(()),
         Some(snapshot) if !is_valid && fetch.offset <= snapshot.end => {
             FetchOutcome::Snapshot(snapshot)
         }
@@ -79,17 +79,13 @@ pub(super) fn changes(step: &Step<'_>) -> Verdict {
     let committed = recorded.filter(|&at| at < after.machine.high_watermark());
     let change = before.known.term.change;
     let is_done = change.zip(committed).is_some_and(|((_, asked_at), at)| at >= asked_at);
-    let is_confirmed = step.has(&Effect::ChangeVotersResponse { id: 0, result: Ok(()) });
+    let is_confirmed = step.has(&Effect::ChangeVotersResponse { id: CHANGE_ID, result: Ok(()) });
     ensure(is_confirmed == is_done, "a change is not confirmed exactly when it is committed")?;
-    if let Some((VoterChange::Add(new), asked_at)) = change {
-        let has_caught_up = matches!(step.received(), Some((from, Message::Fetch(it)))
-            if from == new.id && before.continues(it) && it.offset >= asked_at);
-        let is_due = before.is_voter(new.id) || has_caught_up;
-        ensure(
-            after.is_voter(new.id) == is_due,
-            "a voter is not added exactly when it has caught up",
-        )?;
-    }
+    voters_change_as_asked(step)?;
+    let is_open = after.known.term.change.is_some();
+    ensure(!is_open || after.machine.is_leader(), "a change gets no response")?;
+    let is_timed = after.known.timers.runs(Timer::VoterChange);
+    ensure(is_open == is_timed, "a change does not have its timer exactly until its response")?;
     let is_removed = committed.is_some() && !after.is_voter(id(ME));
     let resigns =
         is_removed || step.is(Event::Resign) || step.is(Event::Timeout(Timer::CheckQuorum));
@@ -103,6 +99,28 @@ pub(super) fn changes(step: &Step<'_>) -> Verdict {
     });
     let due = others().map(|it| (it.id, &successors[..]));
     ensure(told.eq(due), "the voters do not learn its successors exactly when it resigns")
+}
+
+/// A new voter joins with the fetch that shows that it has caught up, unless its request has failed by then.
+fn voters_change_as_asked(step: &Step<'_>) -> Verdict {
+    let mut due = step.before.machine.voters().to_vec();
+    if let Input::Event(Event::ChangeVoters { change: VoterChange::Remove(old), .. }) = step.input {
+        due.retain(|voter| voter != old);
+    }
+    if let Some((VoterChange::Add(new), asked_at)) = step.before.known.term.change
+        && let Some((_, Message::Fetch(fetch))) = step.received()
+        && fetch.replica == new
+        && step.before.continues(fetch)
+        && fetch.offset >= asked_at
+        && !due.contains(&new)
+    {
+        due.push(new);
+        due.sort_unstable();
+    }
+    ensure(step.after.machine.voters() == due, "the voters do not change exactly when it is due")?;
+    let has_appended = step.after.log.end() > step.before.log.end();
+    let is_passed_on = step.has(&Effect::Flush) && step.has(&Effect::WakeFetches);
+    ensure(!has_appended || is_passed_on, "a new record is not flushed and sent")
 }
 
 pub(super) fn described(step: &Step<'_>) -> Verdict {

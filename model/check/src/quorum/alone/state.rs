@@ -8,7 +8,7 @@ use super::known::{Known, Round};
 use crate::Mutated;
 use crate::judged::Findings;
 use crate::quorum::disk::DiskLog;
-use crate::quorum::keys::index;
+use crate::quorum::keys::{index, key};
 use crate::quorum::record::Run;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -57,7 +57,15 @@ impl State {
     pub(super) fn continues(&self, fetch: &Fetch) -> bool {
         let last = self.log.full_log().at(fetch.offset.plus(-1));
         let agrees = last.map_or(fetch.offset.0 == 0, |it| it.epoch() == fetch.last_epoch.0);
-        self.machine.is_leader() && agrees && fetch.offset >= self.log.start()
+        self.machine.is_leader()
+            && !self.is_foreign(fetch)
+            && agrees
+            && fetch.offset >= self.log.start()
+    }
+
+    /// Whether the fetch is of another epoch, or from a disk that no voter and no requested voter has.
+    pub(super) fn is_foreign(&self, fetch: &Fetch) -> bool {
+        fetch.epoch != self.machine.epoch() || fetch.replica != key(index(fetch.replica.id))
     }
 }
 
