@@ -77,8 +77,11 @@ impl<const N: usize> QuorumModel<N> {
                 actions.push(Action::Timeout(at, timer));
             }
         }
+        if self.has_slow_links() && timers.runs(Timer::VoterChange) {
+            actions.push(Action::Timeout(at, Timer::VoterChange));
+        }
         // Not bounded: without retries a lost request would stop everything.
-        if timers.runs(Timer::Retry) {
+        if timers.runs(Timer::Retry) && self.may_retry(state, at) {
             if state.nodes[at].packed.is_unattached() {
                 let places = 0..state.nodes[at].voters().members().count() as u8;
                 actions.extend(places.map(|place| Action::Ask { at, place }));

@@ -124,7 +124,7 @@ impl<const N: usize> QuorumModel<N> {
     fn spend(&self, state: &mut State<N>, action: Action) {
         let spent = &mut state.spent;
         match action {
-            Action::Timeout(_, Timer::Retry) => {}
+            Action::Timeout(_, Timer::Retry | Timer::VoterChange) => {}
             Action::Timeout(..) if self.bounds.timeouts == ANY_NUMBER => {}
             Action::Timeout(..) => spent.timeouts += 1,
             Action::PeerGone { .. } => spent.peers_gone += 1,

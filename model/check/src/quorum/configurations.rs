@@ -306,6 +306,7 @@ pub(crate) fn configurations() -> Vec<Configuration> {
         configuration!(QuorumModel::<5>::new(TWO_OBSERVERS), Tier::Full),
         configuration!(QuorumModel::<4>::new(RECONFIG_FULL), Tier::Deep),
     ];
+    all.extend(super::late::configurations());
     all.extend(super::alone::configurations());
     all
 }

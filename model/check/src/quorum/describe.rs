@@ -35,6 +35,11 @@ pub(super) const REQUESTS: &str = "a wrong request is refused, and changes nothi
 pub(super) const RESPONSES: &str = "an impossible response leaves the log as it is";
 pub(super) const LIMITS: &str =
     "a node stops at the last epoch, and for a wrong snapshot of its own";
+pub(super) const STEPWISE: &str = "the voters change by one, after a commit in the leader's epoch";
+pub(super) const ELECTED: &str = "a leader has the votes of a majority of its log's voters";
+pub(super) const COUNTED: &str = "a leader counts for each voter only records that this voter has";
+pub(super) const REMOVED: &str = "a leader that is no voter resigns once that is committed";
+pub(super) const CONFIRMED: &str = "a confirmed change of the voters is committed";
 
 pub(crate) fn rule_of(property: &str) -> &'static str {
     match property {
@@ -77,6 +82,13 @@ pub(crate) fn rule_of(property: &str) -> &'static str {
         }
         RESPONSES => "Q8, Q11: a follower takes only what continues its log, and asks again later",
         LIMITS => "Q11, Q13: epochs do not wrap around, and a snapshot has only committed records",
+        STEPWISE => "Q12: the majorities of any two voter sets in force have a voter in common",
+        ELECTED => "Q5, Q12: the vote of an observer does not count, not even its own",
+        COUNTED => "Q7, Q12: an acknowledgement stays with its voter when the voters change",
+        REMOVED => {
+            "Q12: a removed leader, and an elected observer, lead only to commit the removal"
+        }
+        CONFIRMED => "Q12: the next leader can undo a change until it is committed",
         _ => "",
     }
 }
@@ -89,7 +101,7 @@ impl<const N: usize> Checked for QuorumModel<N> {
     fn bounds(&self) -> String {
         let probes =
             if self.is_probed { "; wrong messages and requests in each state" } else { "" };
-        self.bounds.in_words(N) + probes
+        self.bounds.in_words(N) + &self.slow_links_in_words() + probes
     }
 
     fn describe_step(&self, before: &State<N>, action: &Action, after: &State<N>) -> String {

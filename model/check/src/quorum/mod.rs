@@ -43,6 +43,7 @@ mod disk;
 mod electability;
 mod history;
 mod keys;
+mod late;
 mod mutations;
 #[cfg(test)]
 mod negative_controls;
@@ -92,6 +93,8 @@ pub struct QuorumModel<const N: usize> {
     new_machines: [[Quorum<Mutated>; 2]; N],
     /// Whether the invariants of [`probes`] are checked too.
     is_probed: bool,
+    /// If there are any, only these links delay messages: see [`late`].
+    slow_links: &'static [late::Link],
 }
 
 impl<const N: usize> QuorumModel<N> {
@@ -103,7 +106,14 @@ impl<const N: usize> QuorumModel<N> {
         let (stored, log) = (StoredState::default(), DiskLog::formatted(formatted));
         let machine = |key| Quorum::new(bounds.rules, key, &configured, stored, &log);
         let new_machines = std::array::from_fn(|at| [machine(key(at)), machine(second_key(at))]);
-        QuorumModel { bounds, configured, formatted, new_machines, is_probed: false }
+        QuorumModel {
+            bounds,
+            configured,
+            formatted,
+            new_machines,
+            is_probed: false,
+            slow_links: &[],
+        }
     }
 
     fn probed(bounds: Bounds) -> Self {
@@ -163,7 +173,13 @@ impl<const N: usize> Model for QuorumModel<N> {
         if self.is_probed {
             properties.extend(probes::invariants());
         }
-        properties.extend(properties::witnesses(&self.bounds));
+        if self.has_slow_links() {
+            properties.extend(probes::of_voter_changes());
+            properties.extend(late::invariants::invariants());
+            properties.extend(late::invariants::witnesses(&self.bounds));
+        } else {
+            properties.extend(properties::witnesses(&self.bounds));
+        }
         properties
     }
 }

@@ -71,6 +71,14 @@ impl Network {
         self.send(from, to, packet);
     }
 
+    /// As [`Network::send`], for links without an order that hold each message once.
+    pub(super) fn add_to_set(&mut self, from: usize, to: usize, packet: Packet) {
+        if !self.queue(from, to).any(|other| other == packet) {
+            self.send(from, to, packet);
+            self.messages.sort_unstable();
+        }
+    }
+
     /// Removes and returns the `nth` message of a queue.
     pub(super) fn take(&mut self, from: usize, to: usize, nth: usize) -> Packet {
         let first =

@@ -113,6 +113,7 @@ pub(super) enum Violation {
     HighWatermarkFell,
     LeadershipUnstable,
     LeaderLoadedSnapshot,
+    ConfirmedEarly,
     /// A machine has reported it.
     Reported,
 }

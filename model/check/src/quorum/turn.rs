@@ -177,6 +177,11 @@ impl<'a, const N: usize> Turn<'a, N> {
                 let others = (0..N).filter(|&other| other != at && is_known(other));
                 self.next.extend(others.map(|other| Next::Connected(at, other)));
             }
+            Effect::ChangeVotersResponse { result: Ok(()), .. } if self.model.has_slow_links() => {
+                if self.state.has_uncommitted_change(at) {
+                    self.state.violation = Some(Violation::ConfirmedEarly);
+                }
+            }
             Effect::LeaderChanged { .. } | Effect::ChangeVotersResponse { .. } => {}
             Effect::StoreSnapshotChunk { position, bytes, last, .. } => {
                 node.log.store_chunk(bytes, position, last);
@@ -191,6 +196,10 @@ impl<'a, const N: usize> Turn<'a, N> {
             return;
         }
         match self.model.bounds.delivery {
+            _ if self.model.slow_links.contains(&(from, to)) => {
+                self.state.network.add_to_set(from, to, packet)
+            }
+            _ if self.model.has_slow_links() => self.next.push(Next::Received { from, to, packet }),
             Delivery::RequestsAtOnce if packet.is_request() => {
                 self.next.push(Next::Received { from, to, packet });
             }

@@ -1,15 +1,16 @@
 //! Requests to change the voters, and the controller's proposals.
 
 use kraft_model::log::Log;
-use kraft_model::raft::{Effect, Event, RaftLog, Timer, VoterChange, VoterChangeError};
+use kraft_model::raft::{Effect, Event, Quorum, RaftLog, Timer, VoterChange, VoterChangeError};
 use kraft_model::{DirectoryId, ErrorCode, ReplicaKey};
 
 use super::probe::Probe;
+use crate::Mutated;
 use crate::quorum::keys::{key, second_key};
 use crate::quorum::record::{Record, Run};
 
-/// The id of all requests, because the model's states do not keep another.
-const ID: u64 = 0;
+/// The id of the probes' requests. A change that is in progress in the model's state has the id 0.
+const ID: u64 = 1;
 
 pub(super) fn are_decided_rightly(node: &Probe) -> bool {
     let (voter, other) = (key(0), key(4));
@@ -23,6 +24,7 @@ pub(super) fn are_decided_rightly(node: &Probe) -> bool {
         VoterChange::Remove(second_key(0)),
         VoterChange::Update(voter),
         VoterChange::Update(other),
+        VoterChange::Update(second_key(0)),
     ];
     let asked = if node.machine.is_leader() { &changes[..] } else { &changes[..1] };
     // A change that has timed out may still be uncommitted.
@@ -31,7 +33,19 @@ pub(super) fn are_decided_rightly(node: &Probe) -> bool {
         .runs(Timer::VoterChange)
         .then(|| node.after(Event::Timeout(Timer::VoterChange)));
     let mut nodes = expired.iter().chain([node]);
-    nodes.all(|node| asked.iter().all(|&change| decides(node, change))) && takes_proposals(node)
+    nodes.all(|node| asked.iter().all(|&change| decides(node, change)))
+        && takes_proposals(node)
+        && knows_last_change(node)
+}
+
+/// The offset of the last Voters record decides whether the next change may begin. A new process finds it, too.
+fn knows_last_change(node: &Probe) -> bool {
+    let Some(record) = node.log.voters_below(node.log.end()) else { return true };
+    let (me, stored) = (node.machine.me(), node.machine.durable());
+    let restarted = Quorum::new(Mutated(None), me, &[me], stored, &node.log);
+    [node.machine, restarted].iter().all(|machine| {
+        machine.voters_at() == Some(record.offset) && machine.voters() == &record.voters[..]
+    })
 }
 
 /// The reason, and the code that Kafka's clients expect with it (KIP-853).

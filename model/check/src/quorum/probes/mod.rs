@@ -30,6 +30,14 @@ pub(super) fn invariants<const N: usize>() -> [Property<QuorumModel<N>>; 5] {
     ]
 }
 
+/// The cheaper ones, for larger models in which the voters change.
+pub(super) fn of_voter_changes<const N: usize>() -> [Property<QuorumModel<N>>; 2] {
+    [
+        Property::always(TIMERS, |model, state| all(model, state, shell::fit_the_role)),
+        Property::always(CHANGES, |model, state| all(model, state, changes::are_decided_rightly)),
+    ]
+}
+
 fn all<const N: usize>(
     model: &QuorumModel<N>,
     state: &State<N>,

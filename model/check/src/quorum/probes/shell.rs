@@ -26,7 +26,7 @@ pub(super) fn has_right_timers(node: &Probe) -> bool {
         && node.machine.voters().iter().all(|voter| notices_death(node, voter.id))
 }
 
-fn fit_the_role(node: &Probe) -> bool {
+pub(super) fn fit_the_role(node: &Probe) -> bool {
     timers_fit(&node.machine, node.timers)
 }
 
