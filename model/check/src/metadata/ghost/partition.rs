@@ -87,7 +87,9 @@ impl Decision<'_> {
         let (was, mut is) = (self.partition(id), asked);
         is.isr.retain(|&it| Some(it) != on.leaver);
         let target = is.replicas.without(&is.removing);
-        if target.is_subset(&is.isr) {
+        // D3: the replica for which the leader resigns has records that the target lacks.
+        let is_needed = on.successor.is_some_and(|successor| is.removing.contains(&successor));
+        if target.is_subset(&is.isr) && !is_needed {
             (is.replicas, is.adding, is.removing) = (target, Nodes::new(), Nodes::new());
         }
         is.isr = is.isr.intersect(&is.replicas);
