@@ -1,5 +1,6 @@
 //! The configurations of the model.
 
+use super::mixed::{brokers, cluster, settings};
 use super::{
     Action, State, of_brokers, of_clients, of_history, of_limits, of_operators, of_partitions,
     of_releases,
@@ -109,6 +110,37 @@ const WIDE: MetadataModel = MetadataModel {
         .probed(of_limits::wide)
 };
 
+pub(super) const MIXED: MetadataModel = MetadataModel {
+    brokers: "4 brokers in 2 racks",
+    ..of(
+        "metadata-mixed",
+        "every form of request for 16 partitions in all conditions",
+        cluster::events,
+        1,
+    )
+    .from(cluster::newest)
+    .probed(cluster::probes)
+};
+pub(super) const MIXED_OLDER: MetadataModel = MetadataModel {
+    name: "metadata-mixed-level-3",
+    about: "every form of request for 16 partitions in all conditions, format level 3",
+    actions: |_| vec![of_brokers::silent(1), of_partitions::restart(4, 2)],
+    ..MIXED.from(cluster::older).without_timeouts()
+};
+pub(super) const SETTINGS: MetadataModel =
+    of("metadata-settings", "every form of request for existing settings", settings::events, 1)
+        .from(settings::furnished)
+        .probed(settings::probes)
+        .without_timeouts();
+pub(super) const STOPS: MetadataModel = of(
+    "metadata-stops",
+    "late heartbeats, deaths and restarts during a stop",
+    brokers::interruptions,
+    3,
+)
+.from(brokers::stopping)
+.probed(brokers::consequences);
+
 /// The configurations that must hold.
 pub fn configurations() -> Vec<Configuration> {
     vec![
@@ -128,5 +160,9 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(ENDS, Tier::Quick),
         configuration!(LIMITS, Tier::Quick),
         configuration!(WIDE, Tier::Quick),
+        configuration!(MIXED, Tier::Quick),
+        configuration!(MIXED_OLDER, Tier::Quick),
+        configuration!(SETTINGS, Tier::Quick),
+        configuration!(STOPS, Tier::Quick),
     ]
 }

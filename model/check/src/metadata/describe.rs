@@ -1,8 +1,14 @@
 //! The model's name, its bounds and its steps in words.
 
+use kraft_model::metadata::{Notice, Record, Timer};
+
+use super::ghost::Told;
 use super::invariants::INVARIANTS;
+use super::of_operators::asked;
+use super::words::{nodes, request};
 use super::{Action, MetadataModel, State};
 use crate::Checked;
+use crate::first_steps::kind;
 use crate::frame::rule_of;
 
 impl Checked for MetadataModel {
@@ -15,8 +21,11 @@ impl Checked for MetadataModel {
         format!("{}, {}, {} changes{kinds}", self.brokers, self.about, self.steps)
     }
 
-    fn describe_step(&self, _: &State, action: &Action, after: &State) -> String {
-        after.broken.values().fold(words(action), |step, how| format!("{step}\n{how}"))
+    fn describe_step(&self, before: &State, action: &Action, after: &State) -> String {
+        after
+            .broken
+            .values()
+            .fold(words(&before.ghost.told, action), |step, how| format!("{step}\n{how}"))
     }
 
     fn rule_of(&self, property: &str) -> &'static str {
@@ -25,23 +34,70 @@ impl Checked for MetadataModel {
 }
 
 /// A huge request is cut off.
-fn words(action: &Action) -> String {
+fn words(told: &Told, action: &Action) -> String {
     let mut words = match action {
-        Action::Ask(request) => format!("the controller is asked: {request:?}"),
-        Action::AskOlder(request) => format!("a controller is too old to be asked: {request:?}"),
-        Action::Notify(notice) => format!("the controller learns: {notice:?}"),
-        Action::Expire(timer) => format!("the timer {timer:?} expires"),
+        Action::Ask(asked) => request(told, asked),
+        Action::AskOlder(asked) => {
+            format!("the controller is too old to read that {}", request(told, asked))
+        }
+        Action::Notify(notice) => format!("the controller learns that {}", news(*notice)),
+        Action::Expire(timer) => expiry(*timer),
         Action::Failover => "a controller takes over from a snapshot".to_owned(),
-        Action::Inherit(record) => format!("a controller takes over after the record {record:?}"),
-        Action::Offer(record) => format!("a damaged log goes on with {record:?}"),
+        Action::Inherit(record) => {
+            format!("a controller takes over after a record of the kind {}", name(record))
+        }
+        Action::Offer(record) => {
+            format!("a damaged log goes on with an invalid record of the kind {}", name(record))
+        }
         Action::Skip(jump) => format!("much later, {}", jump.words),
         Action::Restore(epoch) => {
             format!("the metadata is restored from a copy of epoch {}", epoch.0)
         }
-        Action::Probe(actions) => return actions.iter().map(words).collect::<Vec<_>>().join("\n"),
+        Action::Probe(actions) => {
+            return actions.iter().map(|action| words(told, action)).collect::<Vec<_>>().join("\n");
+        }
+        Action::Overlap(requests) => {
+            let lines = words(told, &Action::Probe(asked(requests.clone())));
+            return format!("these requests arrive before any of them is committed:\n{lines}");
+        }
     };
     if let Some((at, _)) = words.char_indices().nth(1_000) {
         words.replace_range(at.., "...");
     }
     words
+}
+
+fn name(record: &Record) -> String {
+    kind(record).split(' ').take(1).collect()
+}
+
+fn news(notice: Notice) -> String {
+    match notice {
+        Notice::PeerGone { broker, incarnation } => {
+            format!("process {} of broker {broker} is dead", incarnation.0)
+        }
+        Notice::Connected { broker, incarnation } => {
+            format!("it has a link to process {} of broker {broker}", incarnation.0)
+        }
+        Notice::Disconnected { broker } => format!("its link to broker {broker} has closed"),
+        Notice::Linked { node, newest } => {
+            format!("node {node} reads format levels up to {newest}")
+        }
+        Notice::Unlinked { node, is_member: true } => format!("node {node}, a member, is away"),
+        Notice::Unlinked { node, .. } => format!("node {node}, which is no member, is away"),
+        Notice::Voters { voters, .. } => format!("the voters are {}", nodes(&voters)),
+        Notice::CheckBalance(_) => "the balancer is due".to_owned(),
+    }
+}
+
+fn expiry(timer: Timer) -> String {
+    match timer {
+        Timer::Session(broker) => format!("the session of broker {broker} expires"),
+        Timer::Balance => "it is time to elect the preferred leaders".to_owned(),
+        Timer::UncleanSweep => "it is time to look for partitions without a leader".to_owned(),
+        Timer::SuspicionWindow => "a second has passed since a link closed".to_owned(),
+        Timer::Distrust(broker) => {
+            format!("a minute has passed since broker {broker} was wrongly taken for dead")
+        }
+    }
 }

@@ -1,7 +1,10 @@
 //! The invariants, and the conditions that some state must meet.
 
+use super::config::{MIXED, MIXED_OLDER, SETTINGS, STOPS};
+use super::mixed::{brokers, cluster, settings};
 use super::state::{
-    ANSWER, CHANGES, MISFIT, PLACED, REPORTED, RESTORED, SENT, SNAPSHOT, TIMERS, TOLD,
+    ANSWER, CHANGES, IDLE, MISFIT, PLACED, REPORTED, RESTORED, SENT, SNAPSHOT, TIMERS, TOLD, VALID,
+    WAITS,
 };
 use super::{MetadataModel, State};
 use crate::frame::{Invariant, Witness};
@@ -26,10 +29,26 @@ pub(super) const INVARIANTS: &[Invariant<MetadataModel>] = &[
     ),
     (MISFIT, |_, it| keeps(it, MISFIT), "K4: a node stops at a damaged log"),
     (RESTORED, |_, it| keeps(it, RESTORED), "P2, K6: epochs and producer ids are used once"),
+    (
+        VALID,
+        |_, state| keeps(state, VALID),
+        "K1, B4, B5, P1: an operator's request is one batch, and ISRs have only active brokers",
+    ),
+    (IDLE, |_, state| keeps(state, IDLE), "K1, K3, P4: no record is written without a change"),
+    (WAITS, |_, state| keeps(state, WAITS), "K1, K2: no response reports what a failover can undo"),
 ];
 
-pub(super) const WITNESSES: &[Witness<MetadataModel>] =
-    &[("all steps are taken", |model, state| state.steps == model.steps)];
+pub(super) fn witnesses(model: &MetadataModel) -> Vec<Witness<MetadataModel>> {
+    let common: Witness<MetadataModel> =
+        ("all steps are taken", |model, state| state.steps == model.steps);
+    let own = match model.name {
+        name if name == MIXED.name || name == MIXED_OLDER.name => cluster::WITNESSES,
+        name if name == SETTINGS.name => settings::WITNESSES,
+        name if name == STOPS.name => brokers::WITNESSES,
+        _ => &[],
+    };
+    [&[common], own].concat()
+}
 
 fn keeps(state: &State, invariant: &str) -> bool {
     !state.broken.contains_key(invariant)

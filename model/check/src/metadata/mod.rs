@@ -1,12 +1,14 @@
 //! The `metadata` models: operators and brokers send right and wrong requests to the controller, and a ghost says
-//! what they must be told. Records are committed at once; the `controller` models have uncommitted ones.
+//! what they must be told. Records are committed at once, except in [`Action::Overlap`].
 
+mod batches;
 mod config;
 mod describe;
 mod ghost;
 mod images;
 mod invariants;
 mod log;
+mod mixed;
 #[cfg(test)]
 mod negative_controls;
 mod of_brokers;
@@ -17,6 +19,7 @@ mod of_operators;
 mod of_partitions;
 mod of_releases;
 mod state;
+mod words;
 
 pub use config::{MetadataModel, configurations};
 pub use state::{Action, State};
@@ -48,9 +51,10 @@ model!(MetadataModel {
     },
     next: |_, before, action| {
         let is_probe = matches!(action, Action::Probe(_));
-        let state = before.clone().after([action]);
+        let mut state = before.clone().after([action.clone()]);
+        state.judge_idleness(before, &action);
         let is_new = if is_probe { !state.broken.is_empty() } else { state != *before };
         is_new.then(|| State { steps: before.steps + 1, ..state })
     },
-    properties: |_| properties(invariants::INVARIANTS, invariants::WITNESSES.iter().copied()),
+    properties: |model| properties(invariants::INVARIANTS, invariants::witnesses(model)),
 });

@@ -5,11 +5,12 @@ use std::sync::Arc;
 use kraft_model::metadata::{Broker, Image, NewTopic, Record, Timer};
 use kraft_model::{Bug, Epoch, NodeId, TopicId};
 
-use super::config::{TOPICS, UPGRADE};
+use super::config::{MIXED, STOPS, TOPICS, UPGRADE};
 use super::of_brokers::{running, silent};
 use super::of_operators::{create, on, set_for_topic};
 use super::state::{
-    ANSWER, CHANGES, MISFIT, PLACED, REPORTED, RESTORED, SENT, SNAPSHOT, TIMERS, TOLD,
+    ANSWER, CHANGES, IDLE, MISFIT, PLACED, REPORTED, RESTORED, SENT, SNAPSHOT, TIMERS, TOLD, VALID,
+    WAITS,
 };
 use super::{Action, State};
 use crate::negative_control::{by_bug, in_state, invariants_of, negative_controls};
@@ -27,6 +28,10 @@ negative_controls! {
     a_configuration_that_brokers_miss_is_detected: CHANGES => after(misname, set_for_topic("retention.ms", "1")),
     a_topic_that_is_created_twice_is_detected: MISFIT => after(forget_names, second_topic_record()),
     a_restore_that_loses_a_broker_is_detected: RESTORED => after(lose_a_broker, Action::Restore(Epoch(1))),
+    a_stopping_broker_in_an_isr_is_detected: VALID => by_bug(Bug::StoppingStaysInIsr, STOPS),
+    a_record_for_a_refused_request_is_detected: IDLE => by_bug(Bug::SkipPartitionEpoch, MIXED),
+    a_response_before_the_commit_is_detected: WAITS => by_bug(Bug::ReplyBeforeCommit, MIXED),
+    a_response_of_a_deposed_controller_is_detected: WAITS => by_bug(Bug::DeposedResponds, MIXED),
 }
 
 fn leave_a_timer(state: &mut State) {

@@ -63,11 +63,11 @@ fn report(state: &State, sender: i32, finding: Finding) -> Action {
     tell(state, sender, vec![LogReport { id, leader_epoch, finding }])
 }
 
-fn ends(epoch: i32, end: i64) -> Finding {
+pub(super) fn ends(epoch: i32, end: i64) -> Finding {
     Finding::Ends(EpochEnd { epoch, end: Offset(end) })
 }
 
-fn restart(id: i32, run: u128) -> Action {
+pub(super) fn restart(id: i32, run: u128) -> Action {
     Action::Ask(Request::RegisterBroker(process(id, run)))
 }
 

@@ -59,7 +59,7 @@ fn of_second_level() -> [Request; 5] {
     ]
 }
 
-fn update(updates: &[(&str, i16, bool)]) -> Request {
+pub(super) fn update(updates: &[(&str, i16, bool)]) -> Request {
     let one = |&(name, level, is_downgrade): &(&str, _, _)| FeatureUpdate {
         name: name.into(),
         level,

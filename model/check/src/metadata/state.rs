@@ -25,6 +25,9 @@ pub(super) const SENT: &str = "nodes send only what they may, and what the recei
 pub(super) const MISFIT: &str = "a record that does not fit is refused, and changes nothing";
 pub(super) const RESTORED: &str =
     "restored metadata has all that its copy has, and uses no number again";
+pub(super) const VALID: &str = "the metadata is valid wherever a failover can cut the log";
+pub(super) const IDLE: &str = "a step without a consequence leaves no trace";
+pub(super) const WAITS: &str = "a response waits for the commit of all that its decision has read";
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct State {
@@ -57,6 +60,8 @@ pub enum Action {
     Restore(Epoch),
     /// Steps on a copy of the state. They lead to a state only if they violate an invariant.
     Probe(Vec<Action>),
+    /// All these requests arrive before the records of the first are committed.
+    Overlap(Vec<Request>),
 }
 
 /// A change of the metadata that stands for very many steps.
@@ -78,6 +83,8 @@ impl Eq for Jump {}
 #[derive(Default)]
 struct Done {
     records: Vec<Record>,
+    /// The number of records in each batch.
+    batches: Vec<usize>,
     responses: Vec<Response>,
     started: BTreeSet<Timer>,
     fenced: Vec<Fenced>,
@@ -114,7 +121,7 @@ impl State {
                 let response = without_messages(self.machine.refuse_for_level(&request));
                 self.compare(ANSWER, response, self.ghost.unreadable(&request, self.defaults));
             }
-            Action::Notify(notice) => self.step(Event::Notice(notice)),
+            Action::Notify(notice) => drop(self.step(Event::Notice(notice))),
             Action::Expire(timer) => {
                 self.timers.remove(&timer);
                 self.step(Event::Timeout(timer));
@@ -127,6 +134,7 @@ impl State {
             Action::Offer(record) => self.offer(record),
             Action::Skip(jump) => self.skip(jump),
             Action::Restore(epoch) => self.restore(epoch),
+            Action::Overlap(requests) => self.overlap(requests),
             Action::Probe(actions) => actions.into_iter().for_each(|action| self.apply(action)),
         }
     }
@@ -138,7 +146,8 @@ impl State {
         self.step(Event::Lead { epoch: Epoch(1), next: self.machine.committed().end });
     }
 
-    fn step(&mut self, event: Event) {
+    /// Returns the controller's responses.
+    pub(super) fn step(&mut self, event: Event) -> Vec<Response> {
         // Not the latest image: it shares nothing with the committed one, so everything would count as changed.
         let (before, told) = (self.machine.committed().clone(), self.ghost.told.clone());
         let done = self.run(event.clone());
@@ -146,15 +155,17 @@ impl State {
         self.compare(REPORTED, self.is_stopped, expected.is_exhausted);
         if self.is_stopped {
             self.compare(ANSWER, done.responses, Vec::new());
-            return self.compare(TOLD, Told::of(self.machine.committed()), told);
+            self.compare(TOLD, Told::of(self.machine.committed()), told);
+            return Vec::new();
         }
+        self.judge_batches(&event, &done.batches);
         let mut records = done.records;
         let highest = expected.level.unwrap_or(FormatLevel::TOPICS);
         self.compare(SENT, records.iter().find(|it| it.level() > highest), None);
         if let Event::Request { request, .. } = &event {
             self.compare(SENT, done.responses.iter().find(|it| it.level() > request.level()), None);
         }
-        self.compare(ANSWER, done.responses, Vec::from_iter(expected.response));
+        self.compare(ANSWER, &done.responses[..], expected.response.as_slice());
         self.compare(PLACED, expected.is_misplaced, false);
         self.compare(REPORTED, done.fenced, expected.fenced);
         let is_active = self.machine.is_active();
@@ -166,6 +177,7 @@ impl State {
         if *self.machine.committed() != before || self.ghost.told != told {
             self.compare_image(&before, &records);
         }
+        done.responses
     }
 
     /// Runs the event and its effects, as the controller's shell does.
@@ -176,6 +188,7 @@ impl State {
             match effects.remove(0) {
                 Effect::Append { base, records } => {
                     let end = base.plus(records.len() as i64);
+                    done.batches.push(records.len());
                     done.records.extend_from_slice(&records);
                     self.machine.step(Event::Committed { base, records, end }, &mut effects);
                 }
@@ -205,6 +218,7 @@ impl State {
         self.compare(CHANGES, missed_changes(before, &after), Vec::new());
         if !records.is_empty() {
             self.compare(CHANGES, untouched(before, &after, records), Vec::new());
+            self.judge_records(before, &after, records);
         }
     }
 
@@ -231,7 +245,7 @@ fn contrast(found: &str, expected: &str) -> String {
     format!("found:    {}\nexpected: {}", part(found), part(expected))
 }
 
-fn without_messages(mut response: Response) -> Response {
+pub(super) fn without_messages(mut response: Response) -> Response {
     fn strip<T>(result: &mut Result<T, Refusal>) {
         if let Err(refusal) = result {
             *refusal = refusal.code.into();

@@ -79,6 +79,9 @@ impl Decision<'_> {
             is.insert(MIN_ISR_OF_ONE_IS_CHOSEN.to_owned(), "true".to_owned());
         }
         if *kind == ResourceKind::Topic {
+            // M1: the source of a mirror topic can only stay or go.
+            let [old, new] = [&was, &is].map(|configs| configs.get(config::MIRROR_SOURCE.name));
+            unless(new.is_some() && new != old, InvalidConfig)?;
             self.check_lags(&is)?;
         }
         let keys: BTreeSet<&String> = was.keys().chain(is.keys()).collect_by_insert();

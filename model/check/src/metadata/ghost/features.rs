@@ -12,9 +12,10 @@ use kraft_model::metadata::{
     METADATA_VERSION_FEATURE, Request, ResourceKind, Response, TRANSACTION_FEATURE,
 };
 
+use super::topics::is_mirror;
 use super::{Answer, Decision, ME, unless, worded};
 
-const INTERNAL_TOPICS: [&str; 2] = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC];
+pub(super) const INTERNAL_TOPICS: [&str; 2] = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC];
 
 /// The first level that has this request.
 pub(crate) fn level_of(request: &Request) -> FormatLevel {
@@ -35,6 +36,9 @@ fn level_of_plain(request: &Request) -> FormatLevel {
         Request::RegisterWithLogs(..) | Request::ReportLogs(_) => FormatLevel::REPAIRS,
         Request::ReportSpace(_) => FormatLevel::BALANCER,
         Request::UpdateFeatures { .. } => FormatLevel::FEATURES,
+        Request::CreateTopics { topics, .. } if topics.iter().any(is_mirror) => {
+            FormatLevel::MIRRORS
+        }
         Request::CreateTopics { topics, .. }
             if topics.iter().any(|it| INTERNAL_TOPICS.contains(&&*it.name)) =>
         {

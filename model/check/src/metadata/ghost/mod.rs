@@ -134,6 +134,10 @@ impl Decision<'_> {
         self.expected.level = match request {
             Request::UpdateFeatures { .. } => Some(self.told.level()),
             Request::RegisterWithLogs(..) | Request::ReportLogs(_) => None,
+            // The record that ends a mirror has the level of the one that began it.
+            Request::AlterConfigs { .. } if self.told.mirrors() < self.before.mirrors() => {
+                Some(FormatLevel::MIRRORS)
+            }
             _ => self.gate.ok().map(|()| level_of(request)),
         };
         if let Request::CreateTopics { validate_only: true, .. }

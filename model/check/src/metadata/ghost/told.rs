@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_model::access::Acl;
 use kraft_model::collect::CollectByInsert;
-use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION, broker_name};
+use kraft_model::metadata::config::{
+    MIN_INSYNC_REPLICAS, MIRROR_SOURCE, UNCLEAN_LEADER_ELECTION, broker_name,
+};
 use kraft_model::metadata::partition::Policy;
 use kraft_model::metadata::{
     Broker, Configs, ControllerDefaults, FORMAT_FEATURE, FormatLevel, Image, Partition,
@@ -130,6 +132,11 @@ impl Told {
             min_isr: min_isr.unwrap_or(defaults.min_insync_replicas),
             unclean: unclean.unwrap_or(defaults.unclean_leader_election),
         }
+    }
+
+    /// The number of mirror topics.
+    pub(super) fn mirrors(&self) -> usize {
+        self.configs.values().filter(|configs| configs.contains_key(MIRROR_SOURCE.name)).count()
     }
 
     pub(crate) fn level(&self) -> FormatLevel {

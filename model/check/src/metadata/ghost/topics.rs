@@ -4,19 +4,22 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use kraft_model::ErrorCode::{
-    InvalidPartitions, InvalidReplicaAssignment, InvalidReplicationFactor, InvalidRequest,
-    InvalidTopic, PolicyViolation, TopicAlreadyExists, TopicDeletionDisabled, UnknownServerError,
-    UnknownTopicId, UnknownTopicOrPartition,
+    InvalidConfig, InvalidPartitions, InvalidReplicaAssignment, InvalidReplicationFactor,
+    InvalidRequest, InvalidTopic, PolicyViolation, TopicAlreadyExists, TopicDeletionDisabled,
+    UnknownServerError, UnknownTopicId, UnknownTopicOrPartition,
 };
 use kraft_model::collect::CollectByInsert;
 use kraft_model::inline::Nodes;
 use kraft_model::limits::{MAX_PARTITIONS_PER_TOPIC, MAX_RECORDS_PER_BATCH, MAX_REPLICAS};
+use kraft_model::metadata::config::MIRROR_SOURCE;
 use kraft_model::metadata::{
     Configs, CreatePartitions, NewTopic, Partition, ResourceKind, Response, TopicCreated, TopicRef,
 };
+use kraft_model::mirror::IdRange;
 use kraft_model::{NodeId, TopicId, TopicPartition};
 
 use super::configs::stored;
+use super::features::INTERNAL_TOPICS;
 use super::told::{Topic, sorted};
 use super::{Answer, Decision, counts, has_repeats, placement, unless, worded};
 
@@ -28,7 +31,12 @@ impl Decision<'_> {
             self.gate?;
             unless(total > MAX_RECORDS_PER_BATCH, PolicyViolation)?;
             unless(names[&asked.name] > 1, InvalidRequest)?;
-            self.create_topic(TopicId::drawn(entropy, nth), asked)
+            let created = self.create_topic(TopicId::drawn(entropy, nth), asked)?;
+            // M7: the cluster's own producers keep clear of the ids in mirrored batches.
+            if is_mirror(asked) && self.told.next_producer_id == 0 {
+                self.told.next_producer_id = IdRange::drawn(entropy).first().0;
+            }
+            Ok(created)
         };
         let answer = |(nth, it): (_, &NewTopic)| (it.name.clone(), worded(create(nth, it)));
         Response::CreateTopics(topics.iter().enumerate().map(answer).collect())
@@ -48,6 +56,7 @@ impl Decision<'_> {
         unless(self.told.topic_id(&name).is_some(), TopicAlreadyExists)?;
         let collides = |other: &Topic| other.name.replace('.', "_") == name.replace('.', "_");
         unless(!is_legal(&name) || self.told.topics.values().any(collides), InvalidTopic)?;
+        unless(is_mirror(asked) && INTERNAL_TOPICS.contains(&&*name), InvalidConfig)?;
         self.check_room(1 + asked.configs.len() + count)?;
         let mut configs: Configs = asked.configs.iter().cloned().collect_by_insert();
         for (key, value) in &mut configs {
@@ -171,6 +180,10 @@ impl Decision<'_> {
         self.told.topics.entry(id).and_modify(|topic| topic.partitions.extend(new));
         Ok(())
     }
+}
+
+pub(super) fn is_mirror(topic: &NewTopic) -> bool {
+    topic.configs.iter().any(|(key, _)| key == MIRROR_SOURCE.name)
 }
 
 fn is_legal(name: &str) -> bool {
