@@ -229,7 +229,10 @@ ChangeWith(p, c, active, ends) ==
     LET alive    == active \ Leaves(c)
         election == IF c.kind = "elect" /\ c.election # "online" THEN c.election
                     ELSE IF Unclean THEN "unclean" ELSE "online"
-        entered  == WithElr(p, Finished(Entered(p, c)), Lossy(c), c.kind = "elect")
+        \* D3: a reassignment does not end by removing the successor, which must lead.
+        finished == IF c.kind = "resigned" /\ c.successor \in p.removing
+                    THEN Entered(p, c) ELSE Finished(Entered(p, c))
+        entered  == WithElr(p, finished, Lossy(c), c.kind = "elect")
         elected  == IF c.kind = "resigned" /\ c.successor # p.leader
                     THEN ClearedElr(UncleanLeader(entered, c.successor))
                     ELSE Elected(entered, alive, election, ends)

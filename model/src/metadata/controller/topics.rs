@@ -31,6 +31,7 @@ impl<R: Rules> DecisionContext<R> {
         validate_only: bool,
     ) -> ControllerResult {
         let mut records = Vec::from_iter(mirrors::move_producer_ids(image, topics, self.entropy));
+        let moves_producer_ids = !records.is_empty();
         let mut placer = Placer::new(image, self.entropy);
         let mut created = BTreeSet::new();
         let mut results = Vec::with_capacity(topics.len());
@@ -59,6 +60,12 @@ impl<R: Rules> DecisionContext<R> {
                 created.extend(metric_name(&topic.name));
             }
             results.push((topic.name.clone(), result));
+        }
+        let mut outcomes = topics.iter().zip(&results);
+        if moves_producer_ids
+            && !outcomes.any(|(topic, (_, result))| topic.is_mirror() && result.is_ok())
+        {
+            records.remove(0);
         }
         if validate_only {
             records.clear();

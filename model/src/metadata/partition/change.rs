@@ -170,6 +170,10 @@ impl<'a, B: Brokers, R: Rules> Draft<'a, B, R> {
             return;
         }
         let removing = self.after.removing;
+        // D3: the successor has records that the target lacks, and must stay a replica to lead.
+        if self.successor.is_some_and(|successor| removing.contains(&successor)) {
+            return;
+        }
         let target = self.after.replicas.without(&removing);
         let isr = self.after.isr.without(&removing);
         let complete = if !self.rules.injects(Bug::ReassignBelowMinIsr) {

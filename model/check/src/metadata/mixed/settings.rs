@@ -74,12 +74,12 @@ pub(in crate::metadata) fn events(state: &State) -> Vec<Action> {
 
 pub(in crate::metadata) fn probes(state: &State) -> Vec<Action> {
     let deletions = deletions(state, "a.b", "mirror");
-    let requests = [edits(), deletions, creations(state), acls(), users(), numbers()].concat();
+    let requests = [edits(), deletions, creations(), acls(), users(), numbers()].concat();
     let guarded = requests.iter().map(|request| Action::Ask(of_client(request.clone(), false)));
     forms::probes(state, requests.clone()).into_iter().chain(guarded).collect()
 }
 
-fn creations(state: &State) -> Vec<Request> {
+fn creations() -> Vec<Request> {
     let mut new = vec![
         on("a.b", &[]),
         on("a_b", &[]),
@@ -87,10 +87,7 @@ fn creations(state: &State) -> Vec<Request> {
         configured(on("at", &[]), &[("retention.ms", "x"), ("retention.ms", " 2")]),
         NewTopic { replication_factor: Some(1), ..on("at", &[&[2]]) },
     ];
-    // The controller moves the producer ids of a cluster that has used none even for a mirror topic that it refuses.
-    if state.ghost.told.next_producer_id > 0 {
-        new.extend(["copy", OFFSETS_TOPIC, TRANSACTIONS_TOPIC].map(mirror));
-    }
+    new.extend(["copy", OFFSETS_TOPIC, TRANSACTIONS_TOPIC].map(mirror));
     let mut all = lists(new, on(&"x".repeat(249), &[]), on("a b", &[]));
     all.push(vec![on("t", &[]), mirror("copy")]);
     all.into_iter().map(|topics| create(topics, false)).collect()
