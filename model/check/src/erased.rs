@@ -35,10 +35,18 @@ impl KraftModel {
         all.filter(|one| one.expectation == Expectation::Always).map(|one| one.name).collect()
     }
 
+    /// A search for a bug can add given steps to a model, so the sentence for the model's name may be wrong then.
+    fn first_state(&self) -> &'static str {
+        match self.inner.given().is_empty() {
+            true => about(self.inner.title()).unwrap_or_default().first_state,
+            false => "The given steps have happened.",
+        }
+    }
+
     /// The frames of a picture: `start`, and the state after each action.
     pub(super) fn frames(&self, start: &Erased, actions: &[Erased]) -> Vec<Frame> {
-        let text = about(self.inner.title()).unwrap_or_default().first_state.to_owned();
-        let mut frames = vec![Frame { text, scene: self.inner.picture(start) }];
+        let mut frames =
+            vec![Frame { text: self.first_state().to_owned(), scene: self.inner.picture(start) }];
         let mut state = start.clone();
         for action in actions {
             let Some(after) = self.inner.after(&state, action) else { break };
@@ -215,7 +223,7 @@ impl Model for KraftModel {
     fn init_states(&self) -> Vec<Erased> {
         let name = self.inner.title();
         let known = about(name).unwrap_or_default();
-        let text = format!("{name}: {}\n\nAt first: {}", known.subject, known.first_state);
+        let text = format!("{name}: {}\n\nAt first: {}", known.subject, self.first_state());
         let captioned = |state| Erased { caption: Caption::Text(text.as_str().into()), ..state };
         self.inner.starts().into_iter().map(captioned).collect()
     }

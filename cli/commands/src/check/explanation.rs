@@ -72,7 +72,7 @@ impl Explanation {
     fn opening(&self) -> String {
         let rule = self.broken_rule.map(|rule| format!("The bug breaks this rule. {rule}\n"));
         let given =
-            (!self.given.is_empty()).then(|| format!("Before: {}.\n", self.given.join("; ")));
+            (!self.given.is_empty()).then(|| format!("Given: {}.\n", self.given.join("; ")));
         rule.into_iter().chain(given).collect()
     }
 

@@ -235,7 +235,7 @@ mod tests {
             let searches = mutations(bug, &[]).expect("a model searches for the bug");
             let jobs: Vec<_> = searches.into_iter().map(run::Job::from).collect();
             let text = show::outcomes(&run::all(&jobs, 1, usize::MAX));
-            let places = ["The bug breaks", "\nBefore: ", "\nAt first: ", "\n   1  "]
+            let places = ["The bug breaks", "\nGiven: ", "\nAt first: ", "\n   1  "]
                 .map(|part| text.find(part));
             assert!(places[0].is_some() && places.is_sorted(), "{text}");
         }

@@ -11,7 +11,7 @@ use super::state::{Input, Response, State};
 use super::told::Entry;
 use super::world::{Scope, Slot, Text};
 use crate::Checked;
-use crate::frame::{after_given, behind_given, rule_of};
+use crate::frame::{after_given, rule_of};
 
 impl Checked for LedgerModel {
     fn name(&self) -> &'static str {
@@ -35,8 +35,11 @@ impl Checked for LedgerModel {
         if let Some(response) = before.clone().apply(self, *action.event()) {
             text += &format!("\n{}", response_in_words(response));
         }
-        let given = self.prelude.iter().filter(|_| before.steps == 0);
-        behind_given(given.copied().map(sentence), text + &after.findings.in_words())
+        text + &after.findings.in_words()
+    }
+
+    fn given_steps(&self) -> Vec<String> {
+        self.prelude.iter().copied().map(sentence).collect()
     }
 
     fn kind_of(&self, _: &State, action: &Action) -> String {
