@@ -4,12 +4,13 @@ use std::fmt::Write;
 
 use crate::Checked;
 use crate::frame::rule_of;
+use crate::group::words::double_readers;
 
 use super::actions::Action;
 use super::client::{bits, partitions};
 use super::config::ConsumerModel;
 use super::invariants::INVARIANTS;
-use super::state::{Bits, Client, IDS, Sent, State};
+use super::state::{Bits, Client, HeartbeatAnswer, IDS, Sent, State};
 
 impl Checked for ConsumerModel {
     fn name(&self) -> &'static str {
@@ -61,6 +62,11 @@ impl Checked for ConsumerModel {
         text
     }
 
+    fn evidence(&self, state: &State) -> Vec<String> {
+        let readers = state.members().map(|(at, client)| (IDS[at], client.member.owns));
+        double_readers(&readers.collect::<Vec<_>>())
+    }
+
     fn rule_of(&self, property: &str) -> &'static str {
         rule_of(INVARIANTS, property)
     }
@@ -75,7 +81,7 @@ fn sentence(state: &State, action: Action) -> String {
             format!("{} sends {}", name(client), sent(of(client).member.next()))
         }
         Action::Receive { client } => {
-            format!("{} receives {:?}", name(client), of(client).response)
+            format!("{} receives {}", name(client), received(of(client).response))
         }
         Action::Adopt { client } => format!("{} reads its new partitions", name(client)),
         Action::Leave { client } => format!("{} leaves", name(client)),
@@ -106,6 +112,20 @@ fn sent(Sent { epoch, owned, is_full }: Sent) -> String {
     format!("{kind}, epoch {epoch}{owned}")
 }
 
+pub(crate) fn received(response: Option<HeartbeatAnswer>) -> String {
+    match response {
+        Some(HeartbeatAnswer::Beat { epoch, assigned: Some(assigned) }) => {
+            format!("epoch {epoch} and the partitions {}", numbers(assigned))
+        }
+        Some(HeartbeatAnswer::Beat { epoch, .. }) => format!("epoch {epoch} and no new assignment"),
+        Some(HeartbeatAnswer::Lost) => {
+            "an error: it is fenced or unknown, and must join again".to_owned()
+        }
+        Some(HeartbeatAnswer::NotCoordinator) => "NOT_COORDINATOR".to_owned(),
+        None => "nothing".to_owned(),
+    }
+}
+
 pub(crate) fn numbers(all: Bits) -> String {
     let all = partitions(all);
     let numbers: Vec<_> = all.iter().map(|it| it.partition).collect();
@@ -121,7 +141,7 @@ fn group(state: &State) -> String {
         let (epoch, phase) = (current.epoch, current.phase);
         let _ = write!(
             text,
-            ", {id} {phase:?} {epoch} has {} gives up {} wants {target}",
+            ", {id} ({phase:?}, epoch {epoch}) has {} gives up {} wants {target}",
             numbers(assigned),
             numbers(revoking)
         );

@@ -31,7 +31,7 @@ pub use state::{Budget, State};
 pub(crate) use turn::coordinator;
 
 pub(super) use client::{answer_of, bits, heartbeat, partitions};
-pub(super) use describe::numbers;
+pub(super) use describe::{numbers, received};
 pub(super) use state::{Bits, Client, GROUP, HeartbeatAnswer, IDS, Sent};
 
 use crate::frame::{model, properties};

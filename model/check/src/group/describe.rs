@@ -9,7 +9,8 @@ use super::actions::{Action, bits};
 use super::config::GroupModel;
 use super::invariants::INVARIANTS;
 use super::names;
-use super::state::{Client, GROUP, Phase, Sent, State};
+use super::state::{Client, GROUP, Phase, Received, Sent, State};
+use super::words::{classic_state, double_readers, joined};
 
 impl Checked for GroupModel {
     fn name(&self) -> &'static str {
@@ -57,6 +58,13 @@ impl Checked for GroupModel {
         text
     }
 
+    fn evidence(&self, state: &State) -> Vec<String> {
+        let Some(group) = state.machine.live(GROUP) else { return Vec::new() };
+        let members = group.members.keys().filter_map(|id| state.client_of(id));
+        let readers: Vec<_> = members.map(|at| (names::name(at), state.clients[at].owns)).collect();
+        double_readers(&readers)
+    }
+
     fn rule_of(&self, property: &str) -> &'static str {
         rule_of(INVARIANTS, property)
     }
@@ -71,7 +79,7 @@ fn sentence(state: &State, action: Action) -> String {
         Action::Heartbeat { client } => format!("{} sends a heartbeat", name(client)),
         Action::Commit { client } => format!("{} commits an offset", name(client)),
         Action::Receive { client } => {
-            format!("{} receives {:?}", name(client), of(client).response)
+            format!("{} receives {}", name(client), received(of(client).response))
         }
         Action::SendLate { client } => {
             let sent = sent(of(client).next());
@@ -115,11 +123,26 @@ fn sent(sent: Sent) -> String {
     }
 }
 
+fn received(response: Option<Received>) -> String {
+    let Some(response) = response else { return "nothing".to_owned() };
+    match response {
+        Received::Member(member) => format!("MEMBER_ID_REQUIRED: it must join as member {member}"),
+        Received::Joined { generation, leads, .. } => joined(generation.into(), leads != 0),
+        Received::Assigned(owns) => format!("the partitions {:?}", Vec::from_iter(bits(owns))),
+        Received::Done => "a response without an error".to_owned(),
+        Received::Rebalance => "REBALANCE_IN_PROGRESS".to_owned(),
+        Received::IllegalGeneration => "ILLEGAL_GENERATION".to_owned(),
+        Received::Unknown => "UNKNOWN_MEMBER_ID".to_owned(),
+        Received::Fenced => "FENCED_INSTANCE_ID".to_owned(),
+        Received::NotCoordinator => "NOT_COORDINATOR".to_owned(),
+    }
+}
+
 fn group(state: &State) -> String {
     let Some(group) = state.machine.live(GROUP) else { return "empty".to_owned() };
     let members = bits(names::numbers(group.members.keys())).collect::<Vec<_>>();
     let pending = bits(names::numbers(&group.pending)).collect::<Vec<_>>();
-    let mut text = format!("{:?} {}, members {members:?}", group.phase, group.generation);
+    let mut text = format!("{}, members {members:?}", classic_state(group));
     if !pending.is_empty() {
         let _ = write!(text, ", about to join {pending:?}");
     }

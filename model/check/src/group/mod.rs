@@ -35,6 +35,7 @@ mod negative_controls;
 mod settles;
 mod state;
 mod turn;
+pub(super) mod words;
 
 pub use actions::Action;
 pub use config::{

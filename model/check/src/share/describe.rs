@@ -1,6 +1,7 @@
 //! The model's name, its bounds and its steps in words.
 
-use kraft_model::share::Settings;
+use kraft_model::group::share::ShareRequest;
+use kraft_model::share::{Fate, Settings, Verdict};
 
 use super::actions::Action;
 use super::config::{Fault, ShareModel};
@@ -8,6 +9,7 @@ use super::invariants::INVARIANTS;
 use super::state::{NAMES, State};
 use crate::Checked;
 use crate::frame::rule_of;
+use crate::group::words::listed;
 
 impl Checked for ShareModel {
     fn name(&self) -> &'static str {
@@ -28,19 +30,29 @@ impl Checked for ShareModel {
     fn describe_step(&self, before: &State, action: &Action, after: &State) -> String {
         let text = match *action {
             Action::Fetch { member, .. } => {
-                format!("{} fetches, and has {:?}", NAMES[member], after.members[member].held)
+                let held = after.members[member].held.iter().map(|at| format!("offset {at}"));
+                format!("{} fetches, and holds {}", NAMES[member], listed(held))
             }
             Action::Acknowledge { member, offset, verdict } => {
-                format!("{} acknowledges offset {offset}: {verdict:?}", NAMES[member])
+                let verb = match verdict {
+                    Verdict::Gap => "reports a gap at",
+                    Verdict::Accept => "accepts",
+                    Verdict::Release => "releases",
+                    Verdict::Reject => "rejects",
+                    Verdict::Renew => "renews its lock on",
+                };
+                format!("{} {verb} offset {offset}", NAMES[member])
             }
             Action::Append => format!("the log grows to offset {}", after.log.end()),
             Action::Carry(broker) => {
                 match before.brokers[broker].as_ref().and_then(|it| it.question.as_ref()) {
-                    Some((question, None)) => format!("the coordinator gets {question:?}"),
+                    Some((question, None)) => format!("the coordinator gets {}", request(question)),
                     _ => format!("leader {broker} gets the coordinator's answer"),
                 }
             }
-            Action::Late(at) => format!("the coordinator gets, late, {:?}", before.late[at]),
+            Action::Late(at) => {
+                format!("the coordinator gets, late, {}", request(&before.late[at]))
+            }
             Action::Fault(fault) => sentence(fault).to_owned(),
         };
         match after.stored_start().filter(|&start| before.stored_start() != Some(start)) {
@@ -51,6 +63,28 @@ impl Checked for ShareModel {
 
     fn rule_of(&self, property: &str) -> &'static str {
         rule_of(INVARIANTS, property)
+    }
+}
+
+fn request(request: &ShareRequest) -> String {
+    match request {
+        ShareRequest::Load { epoch, .. } => {
+            format!("a request of leader {epoch} for the stored progress")
+        }
+        ShareRequest::Store { store, .. } => {
+            let (number, progress) = (store.number, &store.progress);
+            let leader = progress.epoch.map(|at| format!(" of leader {at}")).unwrap_or_default();
+            let mut text =
+                format!("write {number}{leader}: the start offset is {}", progress.start);
+            for span in &progress.spans {
+                text.extend((span.first.0..span.end.0).map(|at| match span.fate {
+                    Fate::Returned(count) => format!(", offset {at} has delivery count {count}"),
+                    Fate::Finished => format!(", offset {at} is finished"),
+                }));
+            }
+            text
+        }
+        _ => "a request".to_owned(),
     }
 }
 

@@ -5,11 +5,12 @@ use std::fmt::Write;
 use kraft_model::TopicPartition;
 
 use super::actions::Action;
-use super::bounds::ChangeModel;
+use super::bounds::{Change, ChangeModel, Probe, Wish};
 use super::invariants::INVARIANTS;
-use super::state::State;
+use super::state::{Next, State};
 use crate::Checked;
 use crate::frame::rule_of;
+use crate::group::words::{classic_state, listed};
 
 impl Checked for ChangeModel {
     fn name(&self) -> &'static str {
@@ -57,10 +58,15 @@ impl Checked for ChangeModel {
 impl ChangeModel {
     fn sentence(&self, state: &State, action: Action) -> String {
         let name = |at: usize| self.roles[at].name;
-        let change = || self.changes[state.changed];
+        let change = || changed(self.changes[state.changed]);
         match action {
             Action::Send(at) if self.roles[at].is_classic() => {
-                format!("{} sends {:?}", name(at), state.processes[at].classic.next)
+                let request = match state.processes[at].classic.next {
+                    Next::Join => "JoinGroup",
+                    Next::Sync => "SyncGroup",
+                    Next::Heartbeat => "a heartbeat",
+                };
+                format!("{} sends {request}", name(at))
             }
             Action::Send(at) => format!("{} sends a heartbeat", name(at)),
             Action::SendInVain(at) => {
@@ -68,7 +74,9 @@ impl ChangeModel {
             }
             Action::SendTorn(at) => format!("a failover interrupts a heartbeat of {}", name(at)),
             Action::Adopt(at) => format!("{} reads its new partitions", name(at)),
-            Action::Wish(at, wish) => format!("{} has {:?}", name(at), self.roles[at].wishes[wish]),
+            Action::Wish(at, wish) => {
+                format!("{} subscribes to {}", name(at), subscription(&self.roles[at].wishes[wish]))
+            }
             Action::Resolve(at) => format!("the topics for the pattern of {} arrive", name(at)),
             Action::Commit(at) => format!("{} commits its partitions", name(at)),
             Action::Leave(at) => format!("{} leaves", name(at)),
@@ -77,10 +85,10 @@ impl ChangeModel {
             Action::RebalanceTimeout(at) => format!("the rebalance timeout of {} ends", name(at)),
             Action::Remove(at) => format!("an administrator removes {}", name(at)),
             Action::JoinEnds => "the new group waits for no further members".to_owned(),
-            Action::Change => format!("a change: {:?}", change()),
+            Action::Change => change(),
             Action::Failover => "another broker coordinates the group".to_owned(),
-            Action::ChangeInFailover => format!("a change during a failover: {:?}", change()),
-            Action::Probe(probe) => format!("a probe: {probe:?}"),
+            Action::ChangeInFailover => format!("during a failover, {}", change()),
+            Action::Probe(probe) => format!("on a copy of this state, {}", tried(probe)),
         }
     }
 
@@ -88,7 +96,7 @@ impl ChangeModel {
     fn view(&self, state: &State) -> Vec<(&'static str, String)> {
         let broker = &state.broker;
         let group = match (broker.classic(), broker.group()) {
-            (Some(it), _) => format!("classic, {:?} {}", it.phase, it.generation),
+            (Some(it), _) => format!("classic, {}", classic_state(it)),
             (_, Some(it)) => {
                 format!("epoch {}, targets {}", it.epoch().epoch, it.assignment_epoch())
             }
@@ -96,7 +104,7 @@ impl ChangeModel {
         };
         let processes = state.processes.iter().zip(self.roles).map(|(it, role)| {
             let mut text =
-                format!("{:?} {}, reads {}", it.life, it.member.epoch, list(&it.reads()));
+                format!("{:?}, epoch {}, reads {}", it.life, it.member.epoch, list(&it.reads()));
             if let Some(member) = broker.group().and_then(|group| group.member(&it.id)) {
                 let (now, target) = (member.current, list(member.target));
                 let (has, gives) = (list(now.assigned.keys()), list(now.revoking.keys()));
@@ -109,6 +117,40 @@ impl ChangeModel {
             (role.name, text)
         });
         [("group", group)].into_iter().chain(processes).collect()
+    }
+}
+
+fn subscription(wish: &Wish) -> String {
+    let mut text = listed(wish.topics);
+    if !wish.pattern.is_empty() {
+        let _ = write!(text, " and the pattern {}", wish.pattern);
+    }
+    text.extend(wish.assignor.map(|assignor| format!(", with the assignor {assignor}")));
+    text.extend(wish.rack.map(|rack| format!(", from the rack {rack}")));
+    format!("{text}; its rebalance timeout is {} ms", wish.timeout)
+}
+
+fn changed(change: Change) -> String {
+    match change {
+        Change::Create(topic, count) => format!("topic {topic} is created with {count} partitions"),
+        Change::Grow(topic) => format!("topic {topic} gets another partition"),
+        Change::Delete(topic) => format!("topic {topic} is deleted"),
+        Change::Configure(_) => {
+            "the group gets its own session timeout and heartbeat interval".to_owned()
+        }
+        Change::Wait => "a part of the retention time of offsets passes".to_owned(),
+    }
+}
+
+fn tried(probe: Probe) -> &'static str {
+    match probe {
+        Probe::Refusals => "outdated and malformed requests arrive",
+        Probe::Commits => "each member commits with its recent epochs",
+        Probe::Queries => "offsets are fetched, and the group is described",
+        Probe::Housekeeping => "offsets expire, and an administrator tries to delete them",
+        Probe::Variants => "the next request arrives as other clients would send it",
+        Probe::Settling => "all clients take turns until nothing changes",
+        Probe::Limits => "requests and groups become too large",
     }
 }
 

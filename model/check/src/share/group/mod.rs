@@ -8,7 +8,9 @@ pub use state::{Action, MEMBERS, MembersModel, State};
 
 use crate::Checked;
 use crate::frame::{model, properties, rule_of};
+use crate::group::words::listed;
 use invariants::{INVARIANTS, WITNESSES};
+use state::{TOPICS, partition};
 
 model!(MembersModel {
     initial: State::initial,
@@ -32,11 +34,41 @@ impl Checked for MembersModel {
         format!("3 members, 2 topics of up to 3 partitions, {} changes", self.changes)
     }
 
-    fn describe_step(&self, _: &State, action: &Action, after: &State) -> String {
-        format!("{action:?}\nthe members know {:?}", after.members)
+    fn describe_step(&self, before: &State, action: &Action, after: &State) -> String {
+        let mut text = sentence(*action);
+        for (name, client) in &after.members {
+            if before.members.get(name) != Some(client) {
+                let assigned = client.assigned.iter().map(|own| {
+                    let topic = TOPICS[usize::from(own.topic != partition(0, 0).topic)];
+                    format!("{topic}-{}", own.partition)
+                });
+                text +=
+                    &format!("\n{name} has epoch {}, and reads {}", client.epoch, listed(assigned));
+            }
+        }
+        text
     }
 
     fn rule_of(&self, property: &str) -> &'static str {
         rule_of(INVARIANTS, property)
+    }
+}
+
+fn sentence(action: Action) -> String {
+    match action {
+        Action::Subscribe { member, topics } => {
+            format!("{member} subscribes to {}", TOPICS[..topics].join(" and "))
+        }
+        Action::Beat(member) => format!("{member} sends a heartbeat"),
+        Action::Leave(member) => format!("{member} leaves"),
+        Action::Expire(member) => format!("the session of {member} expires"),
+        Action::SetTopic { topic, partitions: 0 } => format!("topic {} is deleted", TOPICS[topic]),
+        Action::SetTopic { topic, partitions } => {
+            format!("topic {} now has {partitions} partitions", TOPICS[topic])
+        }
+        Action::Load(topic) => format!("the leader of {}-0 asks for its progress", TOPICS[topic]),
+        Action::Reset => "an administrator asks to reset the start offset of a-0".to_owned(),
+        Action::Forget => "an administrator asks to delete the offsets of topic a".to_owned(),
+        Action::Delete => "an administrator asks to delete the group".to_owned(),
     }
 }
