@@ -4,14 +4,16 @@ use std::fmt::Write;
 
 use crate::Checked;
 use crate::frame::rule_of;
+use kraft_model::group::Record;
 use kraft_model::replica::small_log::{SmallKind, SmallRecord};
-use kraft_model::transaction::{self, Outcome, TransactionVersion};
+use kraft_model::transaction::TransactionVersion;
 
 use super::actions::Action;
 use super::bounds::ID;
 use super::config::TransactionModel;
 use super::invariants::INVARIANTS;
 use super::partition::{Leader, Partition};
+use super::parts::words;
 use super::state::{Client, Phase, State};
 
 impl Checked for TransactionModel {
@@ -83,13 +85,6 @@ fn name(client: u8) -> &'static str {
     ["alice", "bob"][usize::from(client)]
 }
 
-fn of(outcome: Outcome) -> &'static str {
-    match outcome {
-        Outcome::Commit => "commit",
-        Outcome::Abort => "abort",
-    }
-}
-
 fn sentence(state: &State, action: Action) -> String {
     match action {
         Action::Start { client } => format!("{} sends InitProducerId", name(client)),
@@ -111,14 +106,14 @@ fn sentence(state: &State, action: Action) -> String {
             format!("partition {partition} appends the first record of a transaction")
         }
         Action::End { client, outcome } => {
-            format!("{} sends EndTxn: {}", name(client), of(outcome))
+            format!("{} sends EndTxn: {}", name(client), words::outcome(outcome))
         }
         Action::Repeat { transaction } => {
             format!("the EndTxn request of transaction {transaction} arrives again")
         }
         Action::Mark { marker, partition, stays } => {
             let marker = state.markers[usize::from(marker)];
-            let (outcome, epoch) = (of(marker.outcome), marker.epoch);
+            let (outcome, epoch) = (words::outcome(marker.outcome), marker.epoch);
             let again = if stays { ", and will arrive again" } else { "" };
             format!("a marker arrives at partition {partition}{again}: {outcome}, epoch {epoch}")
         }
@@ -141,12 +136,7 @@ fn sentence(state: &State, action: Action) -> String {
 
 fn coordinator(state: &State) -> String {
     let Some(transaction) = state.machine.latest().get(ID) else { return "nothing".to_owned() };
-    let phase = match transaction.phase {
-        transaction::Phase::Empty => "empty".to_owned(),
-        transaction::Phase::Ongoing => "ongoing".to_owned(),
-        transaction::Phase::Prepare(outcome) => format!("{} decided", of(outcome)),
-        transaction::Phase::Complete(outcome) => format!("{} complete", of(outcome)),
-    };
+    let phase = words::phase(transaction.phase);
     let partitions: Vec<i32> = transaction.partitions.iter().map(|(_, at)| *at).collect();
     format!("{phase}, epoch {}, partitions {partitions:?}", transaction.producer.epoch)
 }
@@ -155,7 +145,7 @@ fn partition(partition: &Partition) -> String {
     let waits = if partition.asks.is_some() { ", asks the coordinator" } else { "" };
     let log = match &*partition.leader {
         Leader::Records(records) => records.log.records().iter().map(record).collect::<Vec<_>>(),
-        Leader::Offsets(offsets) => offsets.log.iter().map(|it| format!("{it:?}")).collect(),
+        Leader::Offsets(offsets) => offsets.log.iter().map(group_record).collect(),
     };
     let log = log.join(", ");
     format!("[{log}], committed up to {}{waits}", partition.leader.committed())
@@ -166,6 +156,19 @@ fn record(record: &SmallRecord) -> String {
         SmallKind::Plain | SmallKind::Transactional => format!("record of {}", record.value),
         SmallKind::Commit => format!("commit {}", record.producer_epoch),
         SmallKind::Abort => format!("abort {}", record.producer_epoch),
+    }
+}
+
+fn group_record(record: &Record) -> String {
+    match record {
+        Record::PendingOffset { stored, .. } => {
+            format!("pending offset {}", stored.committed.offset)
+        }
+        Record::Ended { producer, marker } if marker.commits => {
+            format!("commit {}", producer.epoch)
+        }
+        Record::Ended { producer, .. } => format!("abort {}", producer.epoch),
+        _ => "record of the group".to_owned(),
     }
 }
 

@@ -1,7 +1,7 @@
 //! The model's name, its bounds and its steps in words.
 
 use super::super::parts::log::batch_in_words;
-use super::super::parts::{bounds_in_words, step_in_words};
+use super::super::parts::{bounds_in_words, step_in_words, words};
 use super::actions::{Action, Event};
 use super::config::BatchesModel;
 use super::invariants::INVARIANTS;
@@ -30,7 +30,7 @@ impl Checked for BatchesModel {
         let (Action::Do(event) | Action::Try(event)) = *action;
         let sentence = match event {
             Event::Send(batch, origin) => {
-                format!("{} arrives from {origin:?}", batch_in_words(Some(batch)))
+                format!("{} arrives from {}", batch_in_words(Some(batch)), words::origin(origin))
             }
             Event::Check(now) => format!("the leader looks for idle producers at {now}"),
             Event::Crowd { has_transactions: true } => {

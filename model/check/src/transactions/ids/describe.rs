@@ -1,9 +1,9 @@
 //! The model's name, its bounds and its steps in words.
 
-use kraft_model::transaction::{Notice, Request};
+use kraft_model::transaction::{Add, Notice, Request};
 
 use super::super::parts::coordinator::{IDS, producer_in_words};
-use super::super::parts::{bounds_in_words, step_in_words};
+use super::super::parts::{bounds_in_words, step_in_words, words};
 use super::actions::{Action, Event};
 use super::config::IdsModel;
 use super::invariants::INVARIANTS;
@@ -56,20 +56,23 @@ fn sentence(event: &Event) -> String {
         Event::AddTooMuch { id, .. } => format!("{}: the owner adds too many partitions", IDS[*id]),
         Event::Produce { id, version, .. } => {
             format!(
-                "{}: the owner sends batches of version {version:?} to both partitions",
-                IDS[*id]
+                "{}: the owner sends batches of {} to both partitions",
+                IDS[*id],
+                words::version(*version)
             )
         }
         Event::Answer { id, is_late, partition, result } => {
             let marker = if *is_late { "an earlier" } else { "the last" };
-            format!("{}: partition {partition} answers {result:?} to {marker} marker", IDS[*id])
+            let result = result.map_or_else(|error| error.name(), |()| "OK");
+            format!("{}: partition {partition} answers {result} to {marker} marker", IDS[*id])
         }
         Event::Timer { id } => format!("{}: the timer for refused markers expires", IDS[*id]),
         Event::Clock(Notice::Clock(now)) => format!("the confirmed time is {now}"),
         Event::Clock(Notice::UnconfirmedClock { now, steady }) => {
             format!("the unconfirmed time is {now}, and the monotonic one {steady}")
         }
-        Event::Clock(notice) => format!("the next request comes at {notice:?}"),
+        Event::Clock(Notice::Now(now)) => format!("the next request comes at {now}"),
+        Event::Clock(Notice::Marked { id, .. }) => format!("{id}: a partition answers to a marker"),
         Event::Failover => "another broker loads the compacted log, and takes over".to_owned(),
     }
 }
@@ -80,11 +83,17 @@ fn asks(request: &Request) -> String {
         Request::Init(init) => {
             format!("{who} sends InitProducerId with the timeout {}", init.timeout_ms)
         }
-        Request::Add(add) => format!("{who} adds {:?}", add.partitions),
-        Request::Verify(add) => format!("a broker verifies {:?} for {who}", add.partitions),
+        Request::Add(add) => format!("{who} adds {}", partitions(add)),
+        Request::Verify(add) => format!("a broker verifies {} for {who}", partitions(add)),
         Request::End(end) => {
-            format!("{who} asks for {:?} in version {:?}", end.outcome, end.version)
+            let (outcome, version) = (words::outcome(end.outcome), words::version(end.version));
+            format!("{who} asks to {outcome}, in {version}")
         }
-        other => format!("{other:?}"),
+        _ => "the coordinator is asked about its transactions".to_owned(),
     }
+}
+
+fn partitions(add: &Add) -> String {
+    let numbers: Vec<_> = add.partitions.iter().map(|(_, number)| number).collect();
+    format!("the partitions {numbers:?}")
 }

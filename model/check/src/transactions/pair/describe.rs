@@ -3,7 +3,7 @@
 use super::super::parts::coordinator::IDS;
 use super::super::parts::log::batch_in_words;
 use super::super::parts::partition::Host;
-use super::super::parts::{bounds_in_words, step_in_words};
+use super::super::parts::{bounds_in_words, step_in_words, words};
 use super::actions::{Action, Event, Probe};
 use super::config::PairModel;
 use super::invariants::INVARIANTS;
@@ -59,7 +59,9 @@ fn event_in_words(event: Event) -> String {
     match event {
         Event::Write { id } => format!("{} sends a batch", IDS[id]),
         Event::Commit { id, key } => format!("{} commits the offset {}/{}", IDS[id], key.0, key.1),
-        Event::End { id, outcome } => format!("{} ends its transaction with {outcome:?}", IDS[id]),
+        Event::End { id, outcome } => {
+            format!("{} asks to {} its transaction", IDS[id], words::outcome(outcome))
+        }
         Event::Replace { id } => format!("a new process takes the id {}", IDS[id]),
         Event::Mark { id, partition: RECORDS } => {
             format!("the marker of {} reaches the leader", IDS[id])
@@ -91,7 +93,11 @@ fn probe_in_words(probe: Probe) -> String {
         Probe::LongText => "a commits two offsets, the second with too long a text".to_owned(),
         Probe::UnknownMember => "a commits an offset for an unknown member".to_owned(),
         Probe::Stray { batch, origin } => {
-            format!("the groups' coordinator gets {} from {origin:?}", batch_in_words(Some(batch)))
+            format!(
+                "the groups' coordinator gets {} from {}",
+                batch_in_words(Some(batch)),
+                words::origin(origin)
+            )
         }
     }
 }

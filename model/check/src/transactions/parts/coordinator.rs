@@ -255,9 +255,9 @@ impl Coordinator {
         let words = |it: &Transaction| {
             let partitions: Vec<i32> = it.partitions.iter().map(|(_, number)| *number).collect();
             format!(
-                "{} {:?} {partitions:?} at {}",
+                "{}, {}, partitions {partitions:?}, updated at {}",
                 producer_in_words(it.producer),
-                it.phase,
+                super::words::phase(it.phase),
                 it.updated
             )
         };

@@ -174,12 +174,10 @@ impl Groups {
 
     pub(crate) fn in_words(&self) -> String {
         let records = self.log.iter().map(|(_, record)| match record {
-            Record::Offset { group, partition, stored, .. } => {
-                format!(
-                    "{group}/{partition} = {:?}",
-                    stored.as_ref().map(|it| it.committed.offset.0)
-                )
-            }
+            Record::Offset { group, partition, stored, .. } => match stored {
+                Some(stored) => format!("{group}/{partition} = {}", stored.committed.offset),
+                None => format!("tombstone of {group}/{partition}"),
+            },
             Record::PendingOffset { producer, group, partition, stored, .. } => {
                 format!(
                     "{group}/{partition} = {} of producer {}",

@@ -59,8 +59,8 @@ pub(crate) fn batch_in_words(batch: Option<ProducerBatch>) -> String {
     let Some(batch) = batch else { return "plain".to_owned() };
     let (first, last) = (batch.first_sequence, batch.last_sequence);
     let what = match batch.kind {
-        BatchKind::Plain => format!("idempotent {first}..={last}"),
-        BatchKind::Transactional => format!("transactional {first}..={last}"),
+        BatchKind::Plain => format!("idempotent sequence {first} to {last}"),
+        BatchKind::Transactional => format!("transactional sequence {first} to {last}"),
         BatchKind::Marker(Marker { commits, coordinator_epoch }) => {
             format!(
                 "{} by coordinator {coordinator_epoch}",

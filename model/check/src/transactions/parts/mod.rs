@@ -6,6 +6,7 @@ pub(super) mod history;
 pub(super) mod log;
 pub(super) mod partition;
 pub(super) mod specification;
+pub(super) mod words;
 
 /// A wrong answer in the last step, which the state after it does not show.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
