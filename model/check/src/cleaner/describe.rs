@@ -1,6 +1,6 @@
 //! The model's name, its bounds and its steps in words.
 
-use std::fmt::Write;
+use std::fmt::Write as _;
 
 use crate::Checked;
 use crate::frame::rule_of;
@@ -10,6 +10,7 @@ use super::config::CleanerModel;
 use super::invariants::INVARIANTS;
 use super::log::{Log, Slot};
 use super::state::State;
+use super::written::{Record, Write};
 
 impl Checked for CleanerModel {
     fn name(&self) -> &'static str {
@@ -41,26 +42,58 @@ impl Checked for CleanerModel {
         text
     }
 
+    fn evidence(&self, state: &State) -> Vec<String> {
+        let replicas = state.replicas.iter().enumerate();
+        replicas
+            .filter(|(_, replica)| !replica.log.slots.is_empty())
+            .map(|(at, replica)| format!("replica {at} has {}", contents(&replica.log, state)))
+            .collect()
+    }
+
     fn rule_of(&self, property: &str) -> &'static str {
         rule_of(INVARIANTS, property)
     }
 }
 
 fn contents(log: &Log, state: &State) -> String {
-    let records = |batch, slot: Slot| slot.records(batch).map(|(_, it)| it).collect::<Vec<_>>();
+    let left = |batch, slot: Slot| records(slot.records(batch).map(|(_, record)| record));
     let batches = log.batches(&state.written).map(|(batch, slot)| match batch.write {
         _ if slot.is_gap => "gap".to_owned(),
         _ if slot.left == 0 => "header".to_owned(),
-        _ if slot.is_settled => format!("settled {:?}", records(batch, slot)),
-        control if control.is_control() => format!("{control:?}"),
-        _ => format!("{:?}", records(batch, slot)),
+        _ if slot.is_settled => format!("settled {}", left(batch, slot)),
+        control if control.is_control() => format!("[{}]", written(control)),
+        _ => left(batch, slot),
     });
     format!("{}; clean below {}", batches.collect::<Vec<_>>().join(" "), log.points.end())
 }
 
+fn records(all: impl Iterator<Item = Record>) -> String {
+    let all = all.map(|record| match record {
+        Record::Put(key) => format!("value of {key}"),
+        Record::Delete(key) => format!("tombstone of {key}"),
+        Record::Keyless => "record without a key".to_owned(),
+    });
+    format!("[{}]", all.collect::<Vec<_>>().join(", "))
+}
+
+fn written(write: Write) -> String {
+    let batch = records(write.records().iter().copied());
+    match write {
+        Write::Plain(_) => batch,
+        Write::Idempotent(producer, _) => format!("{batch} from idempotent producer {producer}"),
+        Write::Transactional(producer, _) => {
+            format!("{batch} in a transaction of producer {producer}")
+        }
+        Write::Commit(producer) => format!("a commit marker of producer {producer}"),
+        Write::Abort(producer) => format!("an abort marker of producer {producer}"),
+        Write::Fence(producer) => format!("an abort marker that fences producer {producer}"),
+        Write::Control => "a control batch".to_owned(),
+    }
+}
+
 fn sentence(action: Action, after: &State) -> String {
     match action {
-        Action::Write(write) => format!("{write:?} is written"),
+        Action::Write(write) => format!("the leader appends {}", written(write)),
         Action::Clean { replica, batches, keys, interrupted } => {
             let how = match interrupted {
                 Some(done) => format!(", and is interrupted at {}", after.end_of(done)),

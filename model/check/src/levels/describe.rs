@@ -2,6 +2,8 @@
 
 use std::fmt::Write;
 
+use kraft_model::metadata::{FormatLevel, Record};
+
 use crate::Checked;
 use crate::frame::rule_of;
 
@@ -27,13 +29,36 @@ impl Checked for LevelsModel {
     fn describe_step(&self, before: &State, action: &Action, after: &State) -> String {
         let mut text = sentence(*action);
         for record in after.log.iter().skip(before.log.len()).flatten() {
-            let _ = write!(text, "\nappended, of level {}: {record:?}", record.level());
+            let _ = write!(text, "\nappended, of level {}: {}", record.level(), meaning(record));
         }
         text
     }
 
+    fn evidence(&self, state: &State) -> Vec<String> {
+        let nodes = NAMES.iter().zip(&state.nodes).map(|(name, node)| match node.release {
+            Some(release) => format!("{name} runs the release of level {release}"),
+            None => format!("{name} is down"),
+        });
+        nodes.collect()
+    }
+
     fn rule_of(&self, property: &str) -> &'static str {
         rule_of(INVARIANTS, property)
+    }
+}
+
+fn meaning(record: &Record) -> String {
+    match record {
+        Record::RegisterBroker(broker) => {
+            let level = FormatLevel::supported_by(&broker.features);
+            format!("the broker is registered, and supports level {level}")
+        }
+        Record::UnregisterBroker { .. } => "the broker is unregistered".to_owned(),
+        Record::BrokerRegistrationChange(_) => "the broker's registration changes".to_owned(),
+        Record::FeatureLevel { name, level } => format!("{name} is {level}"),
+        Record::Config(_) => "a configuration changes".to_owned(),
+        Record::ClientQuota { .. } => "a quota changes".to_owned(),
+        _ => "another metadata record".to_owned(),
     }
 }
 

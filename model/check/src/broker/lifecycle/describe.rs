@@ -2,6 +2,9 @@
 
 use std::fmt::Write;
 
+use kraft_model::broker::{Effect, Event, Timer};
+use kraft_model::metadata::BrokerHeartbeat;
+
 use crate::Checked;
 use crate::frame::rule_of;
 
@@ -33,18 +36,25 @@ impl Checked for LifecycleModel {
             let _ = match after.call.as_ref().filter(|_| after.call != before.call) {
                 Some(Call::Register { is_repetition: false }) => write!(text, "\nit registers"),
                 Some(Call::Register { .. }) => write!(text, "\nit repeats a registration"),
-                Some(Call::Heartbeat(it)) => write!(text, "\nit sends {it:?}"),
-                Some(Call::Answered(it)) => write!(text, "\nit responds with {it:?}"),
+                Some(Call::Heartbeat(sent)) => write!(text, "\nit sends {}", heartbeat(sent)),
+                Some(Call::Answered(event)) => write!(text, "\nit responds {}", response(event)),
                 None => Ok(()),
             };
             if after.timers != before.timers {
-                let _ = write!(text, "\ntimers of process {at}: {:?}", after.timers);
+                let timers: Vec<_> = after.timers.iter().copied().map(timer_name).collect();
+                let _ = write!(text, "\ntimers of process {at}: [{}]", timers.join(", "));
             }
             if after.serves != before.serves {
                 text += "\nit begins to serve";
             }
             if let Some(end) = after.end.as_ref().filter(|_| before.end.is_none()) {
-                let _ = write!(text, "\nit ends with {end:?}");
+                let _ = match end {
+                    Effect::Exit(epoch) => {
+                        write!(text, "\nit completes its controlled shutdown in epoch {epoch}")
+                    }
+                    Effect::Refused(error) => write!(text, "\nit exits because of {error}"),
+                    _ => write!(text, "\nit exits without a controlled shutdown"),
+                };
             }
         }
         text
@@ -65,11 +75,47 @@ fn sentence(action: Action) -> String {
         Action::Handle(at) => format!("the controller handles the request of process {at}"),
         Action::Receive(at) => format!("process {at} receives the response"),
         Action::Fail(at) => format!("the request of process {at} fails"),
-        Action::Timeout(at, timer) => format!("the timer {timer:?} of process {at} expires"),
+        Action::Timeout(at, timer) => {
+            format!("the {} timer of process {at} expires", timer_name(timer))
+        }
         Action::Replay(at) => format!("process {at} replays a metadata batch"),
         Action::Store(at) => format!("process {at} has stored the previous epoch"),
         Action::Stop(at) => format!("process {at} is asked to stop"),
         Action::ExpireSession => "the broker's session expires".to_owned(),
         Action::Unregister => "an operator unregisters the broker".to_owned(),
+    }
+}
+
+fn heartbeat(sent: &BrokerHeartbeat) -> String {
+    let BrokerHeartbeat { epoch, metadata_offset, .. } = sent;
+    let fence = if sent.want_fence { ", asking to be fenced" } else { "" };
+    let stop = if sent.want_shutdown { ", asking to shut down" } else { "" };
+    format!("a heartbeat with epoch {epoch} and metadata offset {metadata_offset}{fence}{stop}")
+}
+
+fn response(event: &Event) -> String {
+    match event {
+        Event::RegisterResponse(Some(Ok(epoch))) => format!("with the broker epoch {epoch}"),
+        Event::HeartbeatResponse(Some(Ok(reply))) => {
+            let fenced = if reply.fenced { "fenced" } else { "unfenced" };
+            let progress = if reply.is_caught_up { "caught up" } else { "behind" };
+            let stop = if reply.should_shut_down { ", and may shut down" } else { "" };
+            format!("that the broker is {fenced} and {progress}{stop}")
+        }
+        Event::RegisterResponse(Some(Err(error))) | Event::HeartbeatResponse(Some(Err(error))) => {
+            format!("with {error}")
+        }
+        _ => "with nothing".to_owned(),
+    }
+}
+
+fn timer_name(timer: Timer) -> &'static str {
+    match timer {
+        Timer::Heartbeat { soon: true } => "early heartbeat",
+        Timer::Heartbeat { soon: false } => "heartbeat",
+        Timer::Retry => "retry",
+        Timer::RequestTimeout => "request",
+        Timer::Shutdown => "shutdown",
+        Timer::ControllerTimeout => "silent controller",
     }
 }
