@@ -12,7 +12,7 @@ use crate::xml::escaped;
 
 /// The picture has its own style, because stateright's Explorer shows it, too.
 const STYLE: &str = "\
-.lanes { font: 14px system-ui, sans-serif; fill: currentColor; max-width: 100%; height: auto; min-width: 40rem }
+.lanes { font: 14px system-ui, sans-serif; fill: CanvasText; background: Canvas; max-width: 100%; height: auto; min-width: 40rem }
 .lanes line { stroke: #8888 }
 .lanes path { stroke: #2f7bd1; stroke-width: 2; fill: none }
 .lanes rect { stroke: #888; fill: Canvas }

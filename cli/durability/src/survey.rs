@@ -2,9 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::str::FromStr;
+use std::time::Duration;
 
 use kraft_check::durability::{Placement, RuleSet, Settings};
-use kraft_client::{Client, ClusterMetadata, PartitionMetadata, ResourceKind, TopicMetadata};
+use kraft_client::{
+    Client, ClientOptions, ClusterMetadata, PartitionMetadata, ResourceKind, TopicMetadata,
+};
 use kraft_model::NodeId;
 use kraft_model::limits::MAX_REPLICAS;
 use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION};
@@ -15,6 +18,8 @@ use kraft_output::{Context, Failure, counted, list};
 use crate::assumptions::{Assumptions, BEFORE_ACK, KAFKA_FLUSH, KRAFT_FLUSH};
 
 const ELR_FEATURE: &str = "eligible.leader.replicas.version";
+/// A broker that has just died is still in the metadata. It must not delay the answer for long.
+const BROKER_PATIENCE: Duration = Duration::from_secs(5);
 
 /// Settings, and the partitions that have them.
 #[derive(Clone, Debug)]
@@ -23,6 +28,8 @@ pub struct Question {
     pub settings: Settings,
     /// Their indexes by topic. Empty if the settings are only those of the command line.
     pub partitions: BTreeMap<String, Vec<i32>>,
+    /// One of these partitions has a replica on a broker that is down, which may share a rack with another replica.
+    pub has_unknown_rack: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -50,6 +57,10 @@ pub async fn survey(
         None if rules == RuleSet::Kraft => survey.flushing_brokers(client, &metadata).await,
         None => Flushing::EveryRecords(values(client, &names, KAFKA_FLUSH, None).await?),
     };
+    if rules == RuleSet::Kraft {
+        survey.warn_of_kafkas_flush(client, &names).await?;
+    }
+    let has_racks = metadata.brokers.values().any(|broker| broker.rack.is_some());
     let mut known = Vec::new();
     for (name, topic) in &metadata.topics {
         for partition in &topic.partitions {
@@ -62,17 +73,21 @@ pub async fn survey(
                 flush: flushing.applies_to(name, partition),
                 rules,
             };
-            let anonymous = settings.anonymous();
-            let index = known.iter().position(|other| *other == anonymous).unwrap_or(known.len());
+            let is_down = |id| !metadata.brokers.contains_key(id);
+            let has_unknown_rack =
+                has_racks && partition.replicas.len() > 1 && partition.replicas.iter().any(is_down);
+            let key = (settings.anonymous(), has_unknown_rack);
+            let index = known.iter().position(|other| *other == key).unwrap_or(known.len());
             if index == known.len() {
-                known.push(anonymous);
-                survey.questions.push(Question { settings, partitions: BTreeMap::new() });
+                known.push(key);
+                survey.questions.push(Question {
+                    settings,
+                    partitions: BTreeMap::new(),
+                    has_unknown_rack,
+                });
             }
-            survey.questions[index]
-                .partitions
-                .entry(name.clone())
-                .or_default()
-                .push(partition.index);
+            let partitions = &mut survey.questions[index].partitions;
+            partitions.entry(name.clone()).or_default().push(partition.index);
         }
     }
     survey.warn_of_present_faults(&metadata);
@@ -188,6 +203,10 @@ impl Survey {
 
     async fn flushing_brokers(&mut self, client: &Client, metadata: &ClusterMetadata) -> Flushing {
         let mut flushing = BTreeSet::new();
+        let client = Client::new(ClientOptions {
+            total_timeout: BROKER_PATIENCE,
+            ..client.options().clone()
+        });
         for &id in metadata.brokers.keys() {
             match client.describe_configs(ResourceKind::Broker, &id.to_string()).await {
                 Ok(entries) => {
@@ -201,6 +220,20 @@ impl Survey {
             }
         }
         Flushing::Brokers(flushing)
+    }
+
+    async fn warn_of_kafkas_flush(
+        &mut self,
+        client: &Client,
+        topics: &[&str],
+    ) -> Result<(), Failure> {
+        let asked = client.permitted_topic_values(topics, KAFKA_FLUSH).await;
+        let values = asked.doing(|| format!("cannot read {KAFKA_FLUSH}"))?;
+        let first = values.iter().find(|(_, value)| *value == "1");
+        self.warnings.extend(first.map(|(topic, _)| {
+            format!("{KAFKA_FLUSH}=1, as of topic {topic}, has no effect in kraft: its brokers have {KRAFT_FLUSH}={BEFORE_ACK} for that")
+        }));
+        Ok(())
     }
 
     fn warn_of_present_faults(&mut self, metadata: &ClusterMetadata) {
@@ -224,7 +257,8 @@ impl Survey {
         }
         if !absent.is_empty() {
             self.warnings.push(format!(
-                "the settings of brokers that are down are unknown ({}). Each counts as a rack of its own, which may be too kind",
+                "the rack and the {KRAFT_FLUSH} of brokers that are down are unknown ({}). Each counts as a rack of its own, which may be too \
+                 kind",
                 list(&absent)
             ));
         }

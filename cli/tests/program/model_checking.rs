@@ -56,6 +56,18 @@ fn a_setting_that_cannot_count_is_refused() {
 }
 
 #[test]
+fn racks_are_not_ignored_beside_a_topic() {
+    prints(2, "durability orders --racks a,a", &["--racks"]);
+}
+
+#[test]
+fn a_node_that_only_lags_is_not_blamed() {
+    assert!(
+        !prints(0, "check --mutate hw-falls", &["high watermark 0", "Bounds: "]).contains("lacks")
+    );
+}
+
+#[test]
 fn a_loss_is_written_as_json_as_junit_and_as_a_picture() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let files = "--report-json a.json --report-junit a.xml --report-html a.html";
@@ -73,6 +85,8 @@ fn a_loss_is_written_as_json_as_junit_and_as_a_picture() {
     );
     assert!(read("a.xml").contains("tests=\"1\" failures=\"1\""), "{}", read("a.xml"));
     assert!([">broker 3<", "ISR [2, 3]", ">A<"].iter().all(|part| read("a.html").contains(part)));
+    printed_in(dir.path(), 2, &format!("durability --replication-factor 3 --set a=b {files}"));
+    assert_eq!(read("a.xml"), "", "CI must not read the report of an earlier run");
 }
 
 #[test]

@@ -14,7 +14,7 @@ use stateright::{Expectation, Model, Path, Property};
 use super::Checked;
 use super::about::about;
 use super::counterexample::violated;
-use super::scene::{Frame, Scene};
+use super::scene::{Frame, Node, Scene};
 
 /// Draws a first state and the steps after it as SVG.
 pub type Draw = fn(&[Frame]) -> String;
@@ -52,10 +52,15 @@ impl KraftModel {
             let Some(after) = self.inner.after(&state, action) else { break };
             let (mut text, scene) =
                 (self.inner.describe(&state, action, &after), self.inner.picture(&after));
-            // The other lines say what has changed, which a scene shows.
-            if !scene.nodes.is_empty() {
-                text.truncate(text.find('\n').unwrap_or(text.len()));
-            }
+            // The lines about the nodes say what their cards show.
+            let is_drawn = |line: &str| {
+                let begins = |node: &Node| {
+                    line.strip_prefix(&node.name)
+                        .is_some_and(|rest| rest.starts_with(':') || rest.starts_with(" ("))
+                };
+                scene.nodes.iter().any(|node| begins(node) || line.starts_with("  ->"))
+            };
+            text = Vec::from_iter(text.lines().filter(|line| !is_drawn(line))).join("\n");
             frames.push(Frame { text, scene });
             state = after;
         }

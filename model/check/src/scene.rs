@@ -75,7 +75,7 @@ impl Node {
         let mut facts = vec![leader, format!("ISR {:?}", partition.isr)];
         let lists: [(&str, &[NodeId]); 5] = [
             ("ELR", &partition.elr),
-            ("last leader", &partition.last_known_elr),
+            ("last known", &partition.last_known_elr),
             ("adding", &partition.adding),
             ("removing", &partition.removing),
             ("fenced", fenced),
@@ -104,6 +104,8 @@ impl Display for Node {
         write!(f, ", log {}", names.join(" "))?;
         match log.iter().rfind(|entry| entry.is_committed) {
             Some(last) => write!(f, " (committed up to {})", last.name),
+            // A process that is down knows nothing about its records.
+            None if self.is_faulty => Ok(()),
             None => write!(f, " (not committed)"),
         }
     }

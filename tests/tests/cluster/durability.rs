@@ -1,5 +1,6 @@
 //! `kraft durability` with real processes, and the power failures and lost disks of `kraft kill`.
 
+use kraft_tests::eventually;
 use kraft_tests::local::Local;
 use serde_json::json;
 
@@ -17,7 +18,7 @@ fn write(kafka: &Operator, line: &str) {
 
 #[test]
 fn topics_with_equal_settings_get_one_answer() {
-    let kafka = Operator::up("--combined 2 --racks a --set log.flush=before-ack");
+    let kafka = Operator::up("--controllers 1 --brokers 2 --racks a --set log.flush=before-ack");
     kafka.run("topics create one --replication-factor 2 --partitions 2");
     kafka.run("topics create two --replication-factor 2");
     kafka.run("topics create three --replication-factor 2 --config min.insync.replicas=2 --config unclean.leader.election.enable=true");
@@ -39,6 +40,13 @@ fn topics_with_equal_settings_get_one_answer() {
     );
     assert_eq!(kafka.attempt("durability --survive 1").status.code(), Some(3));
     assert_eq!(kafka.attempt("durability one missing").status.code(), Some(1));
+
+    kafka.run("kill 3 --stay-down");
+    eventually("the unknown rack of a broker that is down is no success", || {
+        let output = kafka.attempt("durability one --survive 1");
+        assert_ne!(output.status.code(), Some(0), "{output:?}");
+        String::from_utf8_lossy(&output.stderr).contains("its rack is unknown").then_some(())
+    });
 }
 
 #[test]

@@ -20,6 +20,8 @@ pub(super) struct Explanation {
     #[serde(skip)]
     title: String,
     #[serde(skip)]
+    bounds: String,
+    #[serde(skip)]
     steps: Vec<String>,
     #[serde(skip)]
     frames: Vec<Frame>,
@@ -28,7 +30,12 @@ pub(super) struct Explanation {
 }
 
 impl Explanation {
-    pub(super) fn new(model: &str, mutation: Option<&str>, replayed: &Replayed) -> Explanation {
+    pub(super) fn new(
+        model: &str,
+        mutation: Option<&str>,
+        bounds: String,
+        replayed: &Replayed,
+    ) -> Explanation {
         let bug = Bug::ALL.iter().find(|bug| Some(bug.name()) == mutation);
         let Replayed { steps, end, given, frames, mut evidence, .. } = replayed.clone();
         evidence.retain(|_| matches!(end, End::Violated { .. }));
@@ -50,6 +57,7 @@ impl Explanation {
                 None => format!("{model}: counterexample"),
             },
             steps: steps.into_iter().map(|step| step.text).collect(),
+            bounds,
             frames,
             ending,
         }
@@ -73,7 +81,7 @@ impl Explanation {
         let rule = self.broken_rule.map(|rule| format!("The bug breaks this rule. {rule}\n"));
         let given =
             (!self.given.is_empty()).then(|| format!("Given: {}.\n", self.given.join("; ")));
-        rule.into_iter().chain(given).collect()
+        rule.into_iter().chain([format!("Bounds: {}.\n", self.bounds)]).chain(given).collect()
     }
 
     fn section(&self) -> String {
@@ -91,11 +99,9 @@ impl Explanation {
 pub(super) fn page<'a>(summary: &str, explained: impl Iterator<Item = &'a Explanation>) -> String {
     let sections: String = explained.map(Explanation::section).collect();
     let legend = if sections.is_empty() { "" } else { scenes::LEGEND };
-    html::page(
-        "check",
-        "Models and counterexamples",
-        &(html::preformatted(summary) + &sections + legend),
-    )
+    let summary =
+        format!("<pre style=\"white-space: pre; overflow-x: auto\">{}</pre>\n", escaped(summary));
+    html::page("check", "Models and counterexamples", &(summary + &sections + legend))
 }
 
 fn nodes(frame: Option<&Frame>) -> String {

@@ -55,7 +55,8 @@ mod tests {
         Outcome {
             about: "",
             invariants: Vec::new(),
-            explanation: (!as_expected).then(|| Explanation::new("quorum", None, &replayed)),
+            explanation: (!as_expected)
+                .then(|| Explanation::new("quorum", None, String::new(), &replayed)),
             model: "quorum".to_owned(),
             bounds: "3 voters".to_owned(),
             tier: Some("quick"),

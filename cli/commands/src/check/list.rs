@@ -18,6 +18,8 @@ pub(super) struct Listed {
     /// `None` for a bug.
     #[serde(skip)]
     tier: Option<Tier>,
+    #[serde(skip)]
+    is_harmless: bool,
 }
 
 impl From<Configuration> for Listed {
@@ -30,6 +32,7 @@ impl From<Configuration> for Listed {
             about: about(model.name).unwrap_or_default().subject,
             invariants: model.subject.invariants(),
             tier: Some(model.tier),
+            is_harmless: false,
         }
     }
 }
@@ -47,6 +50,7 @@ impl From<Mutation> for Listed {
             about: mutation.bug.broken_rule(),
             invariants: mutation.subject.invariants(),
             tier: None,
+            is_harmless: mutation.expected == Expected::Survives,
         }
     }
 }
@@ -80,7 +84,9 @@ pub(super) fn chosen(names: &[String], tier: Tier) -> Result<Vec<Listed>, Failur
 
 /// The error for a name that is not among the `known` ones.
 pub(super) fn unknown(what: &str, name: &str, known: &[&'static str]) -> Failure {
-    let longer = || known.iter().copied().find(|other| other.contains(name));
+    let with = |part: &str| known.iter().copied().find(|other| other.contains(part));
+    // The last word may be an abbreviation.
+    let longer = || with(name).or_else(|| with(name.rsplit_once('-')?.0));
     let hint = did_you_mean(nearest(name, known.iter().copied()).or_else(longer));
     Failure::usage(format!("there is no {what} '{name}'{hint}"))
         .next("'kraft check --list' shows the families, and 'kraft check --list FAMILY' their models and bugs")
@@ -112,7 +118,9 @@ pub(super) fn overview(all: &[Listed]) -> String {
 pub(super) fn details(all: &[Listed], names: &[String]) -> String {
     let (models, bugs): (Vec<_>, Vec<_>) = all.iter().partition(|one| one.tier.is_some());
     let row = |one: &&Listed| {
-        [one.name, one.tier.map_or(one.judge, Tier::name), one.about].map(str::to_owned).to_vec()
+        let harmless = if one.is_harmless { " (The bug violates no invariant.)" } else { "" };
+        let second = one.tier.map_or(one.judge, Tier::name);
+        vec![one.name.to_owned(), second.to_owned(), format!("{}{harmless}", one.about)]
     };
     let tables = [
         (["model", "tier", "about"], &models),
@@ -127,6 +135,9 @@ pub(super) fn details(all: &[Listed], names: &[String]) -> String {
                 invariants.join("\n  ")
             ));
         }
+    }
+    if parts.is_empty() {
+        return "these models are of a higher tier".to_owned();
     }
     parts.join("\n")
 }

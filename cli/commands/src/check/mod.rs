@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use explanation::Explanation;
 use kraft_check::{Configuration, Mutation, Tier};
 use kraft_model::Bug;
-use kraft_output::{Context, Failure, OutputArgs};
+use kraft_output::{Context, Failure, OutputArgs, notice};
 use outcome::Outcome;
 use replay::Recorded;
 
@@ -48,7 +48,8 @@ pub struct CheckArgs {
     /// The number of models that are checked at a time [default: the number of cores]
     #[arg(long)]
     threads: Option<usize>,
-    /// Inject one bug into the protocol, or each bug in turn: the checker must find it
+    /// Inject one bug into the protocol, or each bug in turn: the checker must find it, unless it
+    /// costs only availability
     #[arg(long, value_name = "NAME|all")]
     mutate: Option<String>,
     /// Explore the configurations of --mutate without their bugs: each must hold. 'all' leaves out
@@ -137,6 +138,9 @@ pub fn run(args: &CheckArgs) -> Result<(), Failure> {
 }
 
 fn report(path: &Path, outcomes: &[Outcome]) -> Result<(), Failure> {
+    if path.extension().is_some_and(|extension| extension == "html") {
+        notice("warning: --report writes JSON; --report-html writes a page");
+    }
     let text = if path.extension().is_some_and(|extension| extension == "xml") {
         junit::document(outcomes)
     } else {
@@ -206,6 +210,9 @@ fn mutations(asked: &str, models: &[String]) -> Result<Vec<Mutation>, Failure> {
         } else if Bug::ALL.iter().any(|bug| bug.name() == asked) {
             Failure::usage(format!("no model searches for the mutation '{asked}'"))
                 .next(format!("simulate clusters with it: kraft sim --mutate {asked}"))
+        } else if kraft_check::about(asked).is_some() {
+            Failure::usage(format!("there is no mutation '{asked}', but such a model"))
+                .next(format!("see its bugs: kraft check --list {asked}"))
         } else if asked == "all" {
             list::unknown("search for a bug in a model", &models.join(" "), &judges)
         } else {

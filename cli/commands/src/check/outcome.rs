@@ -71,10 +71,21 @@ impl Outcome {
         let steps = violation.map_or(&[][..], |violation| &violation.steps);
         let actions = Vec::from_iter(steps.iter().map(|step| step.action.clone()));
         Outcome {
-            about: about(model).unwrap_or_default().subject,
+            about: match tier.or(mutation) {
+                Some(_) => about(model).unwrap_or_default().subject,
+                None => {
+                    "This is the configuration of a search for a bug, without the bug. It has bounds of its own."
+                }
+            },
             invariants: subject.invariants(),
-            explanation: violation
-                .map(|_| Explanation::new(model, mutation, &(subject.replay)(&actions))),
+            explanation: violation.map(|_| {
+                Explanation::new(
+                    model,
+                    mutation,
+                    explored.bounds.clone(),
+                    &(subject.replay)(&actions),
+                )
+            }),
             model: model.to_owned(),
             bounds: explored.bounds.clone(),
             tier,

@@ -93,8 +93,10 @@ impl Recorded {
     }
 
     pub(super) fn replay(self) -> Result<Replay, Failure> {
-        let replayed = (self.subject()?.replay)(&self.actions);
-        let explanation = Explanation::new(&self.model, self.mutation.as_deref(), &replayed);
+        let subject = self.subject()?;
+        let replayed = (subject.replay)(&self.actions);
+        let explanation =
+            Explanation::new(&self.model, self.mutation.as_deref(), (subject.bounds)(), &replayed);
         let Replayed { steps, end, .. } = replayed;
         let (violated, rule) = match end {
             End::Violated { property, rule } => (Some(property), Some(rule)),

@@ -48,17 +48,15 @@ impl From<Mutation> for Job {
 impl Job {
     /// One job for each different configuration of these mutations, with the shipped rules.
     pub(super) fn without_bugs(mutations: Vec<Mutation>, skips_models: bool) -> Vec<Job> {
-        let configuration =
-            |name, subject: &Subject| (name, (subject.bounds)(), subject.invariants());
+        let configuration = |subject: &Subject| ((subject.bounds)(), subject.invariants());
         let models = kraft_check::models().into_iter().filter(|_| skips_models);
-        let mut known =
-            Vec::from_iter(models.map(|model| configuration(model.name, &model.subject)));
+        let mut known = Vec::from_iter(models.map(|model| configuration(&model.subject)));
         let mut jobs = Vec::new();
         for Mutation { model, subject_without_bug: subject, search_without_bug: explore, .. } in
             mutations
         {
-            if !known.contains(&configuration(model, &subject)) {
-                known.push(configuration(model, &subject));
+            if !known.contains(&configuration(&subject)) {
+                known.push(configuration(&subject));
                 jobs.push(Job {
                     model,
                     tier: None,

@@ -25,6 +25,9 @@ pub(super) fn summary(outcomes: &[Outcome]) -> String {
     });
     let header = ["model", "mutation", "states", "depth", "seconds", "verdict", "as expected"];
     let mut text = table(&header, rows);
+    if outcomes.iter().any(|outcome| outcome.verdict == Verdict::Unfinished) {
+        text += "unfinished: --states has stopped the search. It counts a state each time that a step leads to it.\n";
+    }
     // The models of a family have the same invariants, so only the first of them lists these.
     let mut listed: Vec<&Outcome> = Vec::new();
     for outcome in outcomes.iter().filter(|outcome| outcome.mutation.is_none()) {

@@ -32,10 +32,9 @@ pub(super) fn junit(findings: &Findings) -> String {
         let text = text::one(finding) + &text::lines(&closing);
         let body = match survival(finding) {
             Some(Survival::Loses) => Body::Failure { message: text::headline(finding), text },
-            Some(Survival::Unknown) => Body::Error {
-                message: "the search has reached its limit of states".to_owned(),
-                text,
-            },
+            Some(Survival::Unknown(doubt)) => {
+                Body::Error { message: text::doubt(doubt).to_owned(), text }
+            }
             Some(Survival::NoLoss) | None => Body::Output(text),
         };
         let seconds = finding.seconds / finding.question.partitions.len().max(1) as f64;

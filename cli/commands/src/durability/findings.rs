@@ -40,8 +40,14 @@ pub(super) struct Finding {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Survival {
     NoLoss,
-    Unknown,
+    Unknown(Doubt),
     Loses,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Doubt {
+    OutOfStates,
+    UnknownRack,
 }
 
 impl Findings {
@@ -95,8 +101,11 @@ impl Finding {
     pub(super) fn survival(&self, faults: u8) -> Survival {
         match &self.answer.loss {
             Some(story) if story.severity.faults <= faults => Survival::Loses,
+            _ if faults > 0 && self.question.has_unknown_rack => {
+                Survival::Unknown(Doubt::UnknownRack)
+            }
             _ if faults < self.answer.none_below => Survival::NoLoss,
-            _ => Survival::Unknown,
+            _ => Survival::Unknown(Doubt::OutOfStates),
         }
     }
 

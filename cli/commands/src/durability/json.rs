@@ -15,8 +15,9 @@ pub(super) fn document(findings: &Findings) -> Value {
 fn answer(finding: &Finding, survive: Option<u8>) -> Value {
     let Finding { question, answer, improvements, seconds, demonstration } = finding;
     let settings = &question.settings;
-    let survival =
-        survive.map(|faults| finding.survival(faults)).filter(|known| *known != Survival::Unknown);
+    let survival = survive
+        .map(|faults| finding.survival(faults))
+        .filter(|known| !matches!(known, Survival::Unknown(_)));
     let improvements = improvements.iter().map(|then| {
         json!({
             "change": text::change(settings, then.change),

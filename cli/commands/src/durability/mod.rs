@@ -17,7 +17,7 @@ use kraft_model::replica::Acks;
 use kraft_output::{Context, Failure, OutputArgs, counted};
 
 use crate::produce::AcksArg;
-use findings::{Findings, Survival};
+use findings::{Doubt, Findings, Survival};
 
 /// Find the fewest faults that lose an acknowledged record, for settings or for real topics
 ///
@@ -31,10 +31,12 @@ use findings::{Findings, Survival};
 /// unclean_leader_election, flush, rules, rules_note, fewest_faults, no_loss_below, survives, copies,
 /// brokers_down, writes_without_a_rack, states, seconds, loss: {faults, kinds, record, playable, steps:
 /// [{text, action, brokers, record, leader, isr, fenced, logs}]}, improvements: [{change, faults,
-/// kinds, copies, brokers_down}], demonstration: {lost, seen, end}}]}.
+/// kinds, copies, brokers_down}], demonstration: {lost, seen, end}}]}. Writes go on with 'brokers_down' brokers down. 'fewest_faults' and
+/// 'survives' are null if the search cannot tell.
 #[derive(Debug, clap::Args)]
 pub struct DurabilityArgs {
     /// The topics whose settings are read from the cluster [default: all]
+    #[arg(value_parser = clap::builder::NonEmptyStringValueParser::new())]
     topics: Vec<String>,
     /// Ask about a topic with so many replicas, without any cluster
     #[arg(
@@ -45,7 +47,7 @@ pub struct DurabilityArgs {
     )]
     replication_factor: Option<u8>,
     /// The racks of these replicas, which take them in turns: a,a,b
-    #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "replication_factor")]
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "replication_factor", conflicts_with_all = ["topics", "bootstrap_server", "cluster"])]
     racks: Vec<String>,
     /// Assume this value of min.insync.replicas, unclean.leader.election.enable, kraft's log.flush or
     /// Kafka's flush.messages; may be repeated [default: the topic's, or 1, false, and no flushing]
@@ -92,6 +94,10 @@ enum RulesArg {
 }
 
 pub fn run(args: &DurabilityArgs) -> Result<(), Failure> {
+    // A wrong path fails before the search, and no failure leaves the report of an earlier run.
+    for path in [&args.report_json, &args.report_junit, &args.report_html].into_iter().flatten() {
+        std::fs::write(path, "").doing(|| format!("cannot write {}", path.display()))?;
+    }
     let mut findings = Findings::search(questions(args)?, args.states as usize, args.survive);
     let played = if args.demonstrate { block_on(findings.demonstrate()) } else { Ok(()) };
     let written = write_reports(args, &findings);
@@ -129,7 +135,8 @@ fn questions(args: &DurabilityArgs) -> Result<Survey, Failure> {
         );
     }
     let settings = assumed.settings(Placement::numbered(replicas, &racks))?;
-    let questions = vec![Question { settings, partitions: Default::default() }];
+    let questions =
+        vec![Question { settings, partitions: Default::default(), has_unknown_rack: false }];
     Ok(Survey { questions, warnings: Vec::new() })
 }
 
@@ -147,12 +154,16 @@ fn conclude(findings: &Findings) -> Result<(), Failure> {
     let mut demonstrations = findings.each.iter().flat_map(|finding| &finding.demonstration);
     match findings.survival() {
         Some((_, Survival::Loses)) => Err(Failure::Violation),
-        Some((faults, Survival::Unknown)) => Err(Failure::new(format!(
-            "cannot tell whether {} can lose a record",
-            counted(faults.into(), "fault")
-        ))
-        .because("the search has reached its limit of states")
-        .next("raise --states, or lower --survive")),
+        Some((faults, Survival::Unknown(doubt))) => {
+            let what = format!(
+                "cannot tell whether {} can lose a record",
+                counted(faults.into(), "fault")
+            );
+            Err(Failure::new(what).because(text::doubt(doubt)).next(match doubt {
+                Doubt::OutOfStates => "raise --states, or lower --survive",
+                Doubt::UnknownRack => "ask again when that broker is back",
+            }))
+        }
         _ => match demonstrations.find_map(|played| played.end.as_ref().err()) {
             Some(why) => Err(Failure::new("a story cannot be played").because(why)),
             None => Ok(()),

@@ -1,11 +1,13 @@
 //! The answers in words. The other forms use these sentences, too.
 
-use kraft_check::durability::{BOUNDS, Change, Improvement, RuleSet, Settings};
+use std::collections::BTreeSet;
+
+use kraft_check::durability::{Action, BOUNDS, Change, Improvement, RuleSet, Settings};
 use kraft_durability::{Question, flush_setting};
 use kraft_model::replica::Acks;
 use kraft_output::{counted, grouped, visible};
 
-use super::findings::{Finding, Findings, Survival};
+use super::findings::{Doubt, Finding, Findings, Survival};
 
 /// A longer list of topics ends with the number of the others.
 const NAMED_TOPICS: usize = 5;
@@ -43,11 +45,12 @@ pub(super) fn lines(facts: &[Fact]) -> String {
 }
 
 /// The topics, and their settings.
-pub(super) fn title(Question { settings, partitions }: &Question) -> String {
+pub(super) fn title(Question { settings, partitions, .. }: &Question) -> String {
     let mut parts = vec![counted(settings.replicas.len(), "replica")];
     if settings.replicas.iter().any(|replica| replica.rack.is_some()) {
         let racks = settings.replicas.iter().map(|replica| replica.rack.as_deref().unwrap_or("?"));
-        parts.push(format!("racks {}", Vec::from_iter(racks).join(",")));
+        let like = if partitions.is_empty() { "" } else { "like " };
+        parts.push(format!("racks {like}{}", Vec::from_iter(racks).join(",")));
     }
     parts.push(format!("min.insync.replicas={}, acks={}", settings.min_isr, acks(settings)));
     parts.extend(settings.unclean.then(|| "unclean.leader.election.enable=true".to_owned()));
@@ -55,10 +58,7 @@ pub(super) fn title(Question { settings, partitions }: &Question) -> String {
     if partitions.is_empty() {
         return visible(&parts.join(", "));
     }
-    let mut topics = Vec::from_iter(partitions.keys().take(NAMED_TOPICS).cloned()).join(", ");
-    if partitions.len() > NAMED_TOPICS {
-        topics += &format!(" and {} more", partitions.len() - NAMED_TOPICS);
-    }
+    let topics = some_of(&partitions.keys().collect());
     let count = counted(partitions.values().map(Vec::len).sum(), "partition");
     visible(&format!("{topics} ({count}): {}", parts.join(", ")))
 }
@@ -77,7 +77,16 @@ pub(super) fn headline(finding: &Finding) -> String {
     };
     let record =
         if finding.question.settings.acks == Acks::None { "a sent" } else { "an acknowledged" };
-    format!("{} can lose {record} record: {}.", faults(story.severity.faults), story.severity)
+    let mut text =
+        format!("{} can lose {record} record: {}.", faults(story.severity.faults), story.severity);
+    if story.steps.iter().any(|step| matches!(step.action, Action::Fault(_, hit) if hit.len() > 1))
+    {
+        text += " A whole rack counts as one.";
+    }
+    if finding.fewest_faults().is_none() {
+        text += " Fewer may be enough: the search is not complete.";
+    }
+    text
 }
 
 pub(super) fn facts(finding: &Finding) -> Vec<Fact> {
@@ -130,7 +139,7 @@ fn coverage(finding: &Finding) -> String {
     match finding.fewest_faults() {
         Some(_) => format!("{covered} ({states} states)"),
         None => format!(
-            "{covered}. The search has stopped after {states} states, so {} may be enough; --states lets it go on",
+            "{covered}. The search has stopped after {states} states, among those with {}; --states lets it go on",
             faults(below)
         ),
     }
@@ -156,7 +165,7 @@ fn improvement(finding: &Finding, then: &Improvement) -> String {
     let (settings, severity) = (&finding.question.settings, then.severity);
     let mut text =
         format!("{}: the mildest loss found then takes {severity}", change(settings, then.change));
-    if then.copies > settings.copies() {
+    if then.copies > settings.copies().max(1) {
         text += &format!(
             "; each acknowledged record is on at least {}",
             counted(then.copies, "broker")
@@ -188,7 +197,7 @@ pub(super) fn change(settings: &Settings, change: Change) -> String {
 pub(super) fn rules(rules: RuleSet) -> String {
     let kafka = |elr| {
         format!(
-            "Apache Kafka's {elr} eligible leader replicas, imitated by kraft's machines. The answer may be too kind where Kafka has \
+            "Apache Kafka's {elr} eligible leader replicas, imitated by kraft's code. The answer may be too kind where Kafka has \
              bugs, and says nothing about other systems with Kafka's API"
         )
     };
@@ -207,17 +216,41 @@ pub(super) fn closing_facts(findings: &Findings) -> Vec<Fact> {
     );
     facts.push(fact("bounds", BOUNDS.to_owned()));
     facts.extend(findings.warnings.iter().map(|warning| fact("warning", visible(warning))));
-    facts.extend(findings.survival().map(|(count, survival)| {
-        let count = faults(count);
-        match survival {
-            Survival::NoLoss => {
-                fact("passed", format!("no loss with up to {count}, within the bounds"))
-            }
-            Survival::Unknown => fact("unknown", format!("the search has not covered {count}")),
-            Survival::Loses => fact("FAILED", format!("{count} can lose a record")),
-        }
-    }));
+    facts.extend(findings.survival().map(|(count, survival)| verdict(findings, count, survival)));
     facts
+}
+
+fn verdict(findings: &Findings, count: u8, survival: Survival) -> Fact {
+    let worst = findings.each.iter().filter(|finding| finding.survival(count) == survival);
+    let topics = BTreeSet::from_iter(worst.flat_map(|finding| finding.question.partitions.keys()));
+    let of = if topics.is_empty() { String::new() } else { format!(" of {}", some_of(&topics)) };
+    let count = faults(count);
+    let (label, text) = match survival {
+        Survival::NoLoss => {
+            ("passed", format!("no loss with up to {count}, within the bounds and from a full ISR"))
+        }
+        Survival::Unknown(why) => {
+            ("unknown", format!("whether {count} can lose a record{of}: {}", doubt(why)))
+        }
+        Survival::Loses => ("FAILED", format!("{count} can lose a record{of}")),
+    };
+    Fact { label, text }
+}
+
+pub(super) fn doubt(doubt: Doubt) -> &'static str {
+    match doubt {
+        Doubt::OutOfStates => "the search has reached its limit of states",
+        Doubt::UnknownRack => "a replica's broker is down, so its rack is unknown",
+    }
+}
+
+fn some_of(topics: &BTreeSet<&String>) -> String {
+    let named =
+        Vec::from_iter(topics.iter().take(NAMED_TOPICS).map(|name| visible(name))).join(", ");
+    match topics.len().saturating_sub(NAMED_TOPICS) {
+        0 => named,
+        more => format!("{named} and {more} more"),
+    }
 }
 
 fn faults(count: u8) -> String {

@@ -273,9 +273,13 @@ const REJOINS: ClusterModel =
 
 const TWO_REPLICAS: ClusterModel = ClusterModel { replicas: &[0, 1], ..NO_FAULTS };
 
-/// A partition with one replica, whose broker loses power.
-const ALONE: ClusterModel =
-    ClusterModel { replicas: &[0], min_isr: 1, left: ONE_LOST, ..NO_FAULTS };
+/// A partition with one replica, whose broker loses power. It has no record, which any rules would lose.
+const ALONE: ClusterModel = ClusterModel {
+    replicas: &[0],
+    min_isr: 1,
+    left: Budget { appends: 0, ..ONE_LOST },
+    ..NO_FAULTS
+};
 
 /// A broker stops in an orderly way, and the leader is fenced while it is down.
 const BACK_FROM_THE_ELR: ClusterModel =

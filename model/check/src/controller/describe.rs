@@ -53,6 +53,12 @@ pub(super) fn step(
             let _ = write!(text, "\nacknowledged records of {name} are on {was:?} -> {now:?}");
         }
     }
+    if after.producer_ids != before.producer_ids {
+        let _ = write!(text, "\nthe broker gets the producer ids below {}", after.producer_ids);
+    }
+    if after.tail.len() > before.tail.len() {
+        text.push_str("\nthe controller's records are not committed yet");
+    }
     if after.proposals.len() < before.proposals.len() {
         text.push_str("\nthe leader receives the response");
     }

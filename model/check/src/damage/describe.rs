@@ -44,7 +44,11 @@ impl Checked for DamageModel {
     fn scene(&self, state: &State) -> Scene {
         let brokers = (0..BROKERS).map(|index| broker(index, &state.brokers[index]));
         let controller = Node::controller(&state.controller.partition, &[]);
-        Scene { nodes: brokers.chain([controller]).collect() }
+        let other = Node {
+            name: "other partition".to_owned(),
+            ..Node::controller(&state.controller.other, &[])
+        };
+        Scene { nodes: brokers.chain([controller, other]).collect() }
     }
 
     fn evidence(&self, state: &State) -> Vec<String> {

@@ -52,7 +52,7 @@ impl Strength {
     }
 }
 
-/// The changes that make a loss harder than in `now`, the best one first. One that lets a single broker stop all writes comes last.
+/// The changes that make a loss harder than in `now`, the best one first. One after which a single broker newly stops all writes comes last.
 pub fn improvements(settings: &Settings, now: &Answer) -> Vec<Improvement> {
     let Some(loss) = &now.loss else { return Vec::new() };
     let limits = SearchLimits { states: STATES, ..SearchLimits::default() };
@@ -68,7 +68,10 @@ pub fn improvements(settings: &Settings, now: &Answer) -> Vec<Improvement> {
         }
     }
     found.sort_by_key(|then| {
-        (then.brokers_down == 0, Reverse(Strength::of(then.severity, then.copies)))
+        (
+            then.brokers_down == 0 && now.brokers_down > 0,
+            Reverse(Strength::of(then.severity, then.copies)),
+        )
     });
     found
 }

@@ -206,8 +206,11 @@ impl Narrator<'_> {
         }
         let index = usize::from(value);
         if self.after.acknowledged[index] && !self.before.acknowledged[index] {
-            let told =
-                if self.settings.acks == Acks::None { "taken for written" } else { "acknowledged" };
+            let told = if self.settings.acks == Acks::None {
+                "done for the producer"
+            } else {
+                "acknowledged"
+            };
             sentences
                 .push(format!("Record {record} is on {}, and is {told}.", named("broker", &have)));
         } else if !copied.is_empty() && !had.is_empty() {

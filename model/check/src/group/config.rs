@@ -189,7 +189,10 @@ pub fn mutations() -> Vec<Mutation> {
         mutation!(NoSyncTimer, aim(NOTHING)),
         mutation!(StaticNotWritten, RESTARTS),
         mutation!(ReplacedLeaderBlind, RESTARTS),
-        mutation!(CommitAnyGeneration, aim(Budget { commits: 2, ..LATE })),
+        mutation!(
+            CommitAnyGeneration,
+            GroupModel { generations: 2, ..aim(Budget { commits: 2, ..LATE }) }
+        ),
         mutation!(OvertakenCommit, aim(Budget { commits: 2, late: 1, ..NOTHING })),
     ]
 }

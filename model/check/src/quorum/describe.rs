@@ -2,6 +2,7 @@
 
 use stateright::Model;
 
+use crate::counterexample::violated;
 use crate::first_steps::kind;
 use crate::scene::Scene;
 use crate::{Checked, Representative};
@@ -120,7 +121,11 @@ impl<const N: usize> Checked for QuorumModel<N> {
     }
 
     fn evidence(&self, state: &State<N>) -> Vec<String> {
-        picture::evidence(state)
+        match violated(self, state) {
+            Some(COMPLETE) => picture::leaders_that_lack(self, state),
+            Some(DURABLE) => picture::disks_that_lack(state),
+            _ => Vec::new(),
+        }
     }
 
     /// With the kind of the message.
@@ -254,7 +259,7 @@ fn describe_node<const N: usize>(model: &QuorumModel<N>, state: &State<N>, at: u
     let (machine, log) = (state.machine(model, at), &state.nodes[at].log);
     let mut text = format!("{} in epoch {}", machine.role(), machine.epoch());
     if let Some(leader) = machine.leader().filter(|&leader| leader != machine.me().id) {
-        text.push_str(&format!(" of {leader}"));
+        text.push_str(&format!(", follows node {leader}"));
     }
     if let Some(vote) = machine.vote() {
         text.push_str(&format!(", voted for {}", vote.id));
@@ -262,7 +267,7 @@ fn describe_node<const N: usize>(model: &QuorumModel<N>, state: &State<N>, at: u
     if log.end().0 > 0 {
         text.push_str(&format!(", log {log:?}"));
     }
-    if machine.high_watermark().0 > 0 {
+    if log.end().0 > 0 || machine.high_watermark().0 > 0 {
         text.push_str(&format!(", high watermark {}", machine.high_watermark()));
     }
     text

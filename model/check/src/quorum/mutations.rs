@@ -8,6 +8,7 @@ use super::configurations::{
 use super::{Action, Bounds, Delivery, QuorumModel, Reductions};
 use crate::{Mutated, Mutation, mutated};
 use kraft_model::Bug;
+use kraft_model::raft::Timer;
 
 macro_rules! mutation {
     ($bug:ident is killed by $bounds:expr) => {
@@ -44,9 +45,17 @@ const THREE_EPOCHS: Bounds = Bounds { epochs: 3, timeouts: 3, ..NO_FAULTS };
 /// kept.
 const LATE_VOTE: Bounds = Bounds {
     records: 0,
-    timeouts: 3,
+    timeouts: 1,
     delivery: Delivery::InOrder,
-    reductions: Reductions { ignored_responses: false, ..Reductions::ALL },
+    prologue: &[
+        Action::Timeout(0, ELECTION),
+        Action::Deliver { from: 0, to: 1, at: 0 },
+        Action::Deliver { from: 0, to: 2, at: 0 },
+        Action::Deliver { from: 1, to: 0, at: 0 },
+        Action::Deliver { from: 0, to: 1, at: 0 },
+        Action::Timeout(0, ELECTION),
+    ],
+    reductions: Reductions { ignored_responses: false, symmetry: false, ..Reductions::ALL },
     ..NO_FAULTS
 };
 
@@ -61,6 +70,27 @@ const TRUNCATED_VOTERS: Bounds = Bounds {
     peers_gone: 1,
     candidates: 0b00010,
     ..RECONFIG
+};
+
+/// The leader is asked to add the second observer before the first addition is committed. Then a rival campaigns.
+const TWO_ADDITIONS: Bounds = Bounds {
+    prologue: &[
+        Action::Timeout(0, ELECTION),
+        Action::DeliverAll,
+        Action::Ask { at: 3, place: 0 },
+        Action::Ask { at: 4, place: 0 },
+        Action::DeliverAll,
+        Action::Add { at: 0, voter: 3 },
+        Action::Deliver { from: 0, to: 3, at: 0 },
+        Action::Deliver { from: 0, to: 4, at: 0 },
+        Action::Add { at: 0, voter: 4 },
+        Action::PeerGone { at: 2, gone: 0 },
+        Action::Timeout(1, Timer::Fetch),
+    ],
+    adds: 0,
+    peers_gone: 0,
+    timeouts: 0,
+    ..THREE_AND_TWO
 };
 
 pub(crate) fn mutations() -> Vec<Mutation> {
@@ -111,7 +141,7 @@ fn of_voters() -> Vec<Mutation> {
     vec![
         mutation!(VoterWithoutDirectory is killed by WIPED),
         mutation!(CountRemovedLeader is killed among 4 by REMOVAL),
-        mutation!(TwoUncommittedVoterSets is killed among 5 by THREE_AND_TWO),
+        mutation!(TwoUncommittedVoterSets is killed among 5 by TWO_ADDITIONS),
         mutation!(ReconfigureBeforeCommit is killed among 5 by FOUR_AND_ONE),
         mutation!(VotersOnCommit is killed among 4 by RECONFIG),
         mutation!(VotersSurviveTruncation is killed among 4 by TRUNCATED_VOTERS),

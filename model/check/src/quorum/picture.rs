@@ -2,6 +2,7 @@
 
 use kraft_model::log::Extent;
 
+use super::record::{Record, Run};
 use super::{QuorumModel, State};
 use crate::scene::{Entry, Node, Scene};
 
@@ -20,13 +21,35 @@ pub(super) fn scene<const N: usize>(model: &QuorumModel<N>, state: &State<N>) ->
     Scene { nodes: (0..N).map(node).collect() }
 }
 
-pub(super) fn evidence<const N: usize>(state: &State<N>) -> Vec<String> {
-    let first_lack = |at: usize| {
-        let log = state.nodes[at].log.full_log();
-        let mut committed = state.history.committed.as_slice().iter().enumerate();
-        let (offset, record) =
-            committed.find(|&(offset, record)| log.as_slice().get(offset) != Some(record))?;
-        Some(format!("node {} lacks the committed record {record:?} at offset {offset}", at + 1))
+/// The first committed record that each leader lacks. Other nodes may be behind.
+pub(super) fn leaders_that_lack<const N: usize>(
+    model: &QuorumModel<N>,
+    state: &State<N>,
+) -> Vec<String> {
+    let leads = |&at: &usize| {
+        let machine = state.machine(model, at);
+        machine.leader() == Some(machine.me().id)
     };
-    (0..N).filter_map(first_lack).collect()
+    let lack = |at: usize| {
+        let record = first_missing(state, state.nodes[at].log.full_log())?;
+        Some(format!("node {} leads, but lacks the committed record {record:?}", at + 1))
+    };
+    (0..N).filter(leads).filter_map(lack).collect()
+}
+
+/// The first committed record that each node would not have after a power failure.
+pub(super) fn disks_that_lack<const N: usize>(state: &State<N>) -> Vec<String> {
+    let lack = |at: usize| {
+        let log = state.nodes[at].log;
+        let record = first_missing(state, log.recovered(log.durable, false).full_log())?;
+        Some(format!("the disk of node {} lacks the committed record {record:?}", at + 1))
+    };
+    (0..N).filter_map(lack).collect()
+}
+
+fn first_missing<const N: usize>(state: &State<N>, log: Run) -> Option<Record> {
+    let mut committed = state.history.committed.as_slice().iter().enumerate();
+    let (_, record) =
+        committed.find(|&(offset, record)| log.as_slice().get(offset) != Some(record))?;
+    Some(*record)
 }

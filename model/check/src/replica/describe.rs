@@ -1,6 +1,7 @@
 //! Describes the model's steps and rules in words.
 
 use kraft_model::invariant::replica::electable;
+use kraft_model::replica::small_log::SmallKind;
 
 use super::controller::{BROKERS, node};
 use super::state::State;
@@ -48,7 +49,9 @@ pub(super) fn sentence(action: Action) -> String {
             format!("broker {leader} receives the AlterPartition response")
         }
         Action::LoseAlter { leader } => {
-            format!("the AlterPartition of broker {leader} or its response is lost")
+            format!(
+                "the AlterPartition of broker {leader} or its response is lost; an open one is sent again"
+            )
         }
         Action::RetryAlter { leader } => format!("broker {leader} repeats its AlterPartition"),
         Action::FindSilent { leader, follower } => {
@@ -89,8 +92,18 @@ pub(super) fn sentence(action: Action) -> String {
 pub(super) fn scene(state: &State) -> Scene {
     let broker = |index: usize| {
         let (broker, is_up) = (&state.brokers[index], state.brokers[index].is_up());
-        Node::broker(node(index), is_up.then_some(&broker.replica), &broker.log)
-            .with_fault((!is_up).then_some("down"))
+        let mut shown = Node::broker(node(index), is_up.then_some(&broker.replica), &broker.log);
+        for producer in broker.replica.producers().entries().filter(|_| is_up) {
+            shown.facts.push(format!("producer known up to offset {}", producer.end));
+            let stable = broker.replica.last_stable();
+            shown
+                .facts
+                .extend(producer.transaction.map(|first| format!("transaction open from {first}")));
+            let has_transaction =
+                broker.log.records().iter().any(|record| record.kind != SmallKind::Plain);
+            shown.facts.extend(has_transaction.then(|| format!("last stable offset {stable}")));
+        }
+        shown.with_fault((!is_up).then_some("down"))
     };
     let fenced = (0..BROKERS).filter(|&index| state.controller.registrations[index].fenced);
     let controller =
@@ -108,7 +121,7 @@ pub(crate) fn rule(property: &str) -> &'static str {
     match property {
         ACKNOWLEDGED => {
             "L1, L2, I5: a record is acknowledged with acks=all when every member of the maximal ISR has \
-             it, and that ISR has at least min.insync.replicas members"
+             it, and that ISR has at least min.insync.replicas members, or all replicas"
         }
         COMPLETE => "L1, L2, P6: every electable replica has all records below the high watermark",
         SAME => "F2: consumers read only below the high watermark, where records never change",

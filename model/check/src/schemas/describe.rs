@@ -7,7 +7,7 @@ use kraft_model::schemas::{Key, Record, Value};
 use super::actions::Action;
 use super::config::SchemasModel;
 use super::invariants::INVARIANTS;
-use super::state::State;
+use super::state::{Broken, State};
 use super::wish::Wish;
 use crate::Checked;
 use crate::frame::rule_of;
@@ -34,6 +34,25 @@ impl Checked for SchemasModel {
             let _ = write!(text, "\nacknowledged: schema {schema} has the id {id}");
         }
         text
+    }
+
+    fn evidence(&self, state: &State) -> Vec<String> {
+        let sentence = |broken| match broken {
+            Broken::SecondSchema => {
+                "a client is told an id that was given for another schema before"
+            }
+            Broken::Lost => "the log lacks a change that was acknowledged",
+            Broken::Unchecked => {
+                "the subject's versions have changed since the client's schema was compared with them"
+            }
+            Broken::StaleRead => {
+                "a read is answered from a part of the log that lacks an acknowledged change"
+            }
+            Broken::Compaction => {
+                "a leader that reads the compacted log gets another registry than before"
+            }
+        };
+        state.broken.into_iter().map(|broken| sentence(broken).to_owned()).collect()
     }
 
     fn rule_of(&self, property: &str) -> &'static str {
