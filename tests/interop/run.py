@@ -79,7 +79,7 @@ def kcat(cluster, lines):
 
 
 CONFLUENT = r"""
-import sys, json
+import sys, json, time
 from confluent_kafka import Producer, Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic, ConfigResource, NewPartitions, ResourceType
 bootstrap, codec = sys.argv[1], sys.argv[2]
@@ -113,7 +113,11 @@ resource = ConfigResource(ResourceType.TOPIC, topic)
 configs = list(admin.describe_configs([resource]).values())[0].result(10)
 assert configs["retention.ms"].value == "604800000", configs["retention.ms"]
 admin.create_partitions([NewPartitions(topic, 3)])[topic].result(10)
-assert len(admin.list_topics(topic, timeout=10).topics[topic].partitions) == 3
+# Another broker may answer, which has not replayed the change yet.
+deadline = time.monotonic() + 30
+while len(admin.list_topics(topic, timeout=10).topics[topic].partitions) != 3:
+    assert time.monotonic() < deadline, "the new partitions do not appear"
+    time.sleep(0.05)
 """
 
 
