@@ -7,10 +7,10 @@ use kraft_model::metadata::{
 use kraft_model::replica;
 use kraft_model::{Epoch, NodeId};
 
-use super::actions::Action;
+use super::action::{Action, Receiver};
 use super::config::ClusterModel;
 use super::process::{CLUSTER, next_image};
-use super::quorum::{OPERATOR, Receiver, START};
+use super::quorum::{OPERATOR, START};
 use super::state::{AtFailOver, BROKERS, Broker, Budget, History, Published, Quorum, State};
 
 impl ClusterModel {

@@ -8,8 +8,8 @@ use kraft_model::{ErrorCode, NodeId};
 
 use crate::scene::{Node, Scene, lacking};
 
+use super::action::Receiver;
 use super::config::ClusterModel;
-use super::quorum::Receiver;
 use super::state::{AlterMessage, BROKERS, Broker, LifecycleRequest, State, node, partition};
 use super::{Action, COUNTED, DECIDED, METADATA, NO_VIOLATION, PREVIOUS_EPOCH};
 

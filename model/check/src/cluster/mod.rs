@@ -29,6 +29,7 @@
 //! * *Retry timers*: a refused or lost request is sent again at once.
 //! * *Late reads*: consumers read every record as soon as a replica returns it.
 
+mod action;
 mod actions;
 mod apply;
 mod checked;
@@ -41,12 +42,11 @@ mod quorum;
 mod replication;
 mod state;
 
-pub use actions::Action;
+pub use action::{Action, Receiver};
 pub use config::{
     CANCEL, CLUSTER, CRASHES, ClusterModel, FAILOVER, FAILOVERS, FRESH, KILLS, MIN_ISR, PRODUCER,
     REASSIGN, REPEATS, RESTART, RESTARTS, UNFINISHED, configurations, mutations,
 };
-pub use quorum::Receiver;
 pub use state::{Budget, State};
 
 use stateright::Property;

@@ -16,8 +16,9 @@ use kraft_model::replica::small_log::SmallLog;
 use kraft_model::replica::{DataLog, Replica, View, initial_high_watermark};
 use kraft_model::{BrokerEpoch, ClusterId, DirectoryId, Incarnation, NodeId, Offset};
 
+use super::action::Receiver;
 use super::config::ClusterModel;
-use super::quorum::{Receiver, call_id};
+use super::quorum::call_id;
 use super::state::{AlterMessage, Broker, ID, LifecycleRequest, Published, State, Stop, node};
 
 /// The broker machine sees both controllers as this one.

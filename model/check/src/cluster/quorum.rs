@@ -14,16 +14,9 @@ use kraft_model::metadata::{
 };
 use kraft_model::{Epoch, NodeId, Offset};
 
+use super::action::Receiver;
 use super::config::ClusterModel;
 use super::state::{AtFailOver, Batch, ID, LifecycleRequest, Published, State, node, partition};
-
-/// The controller that receives a request.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Receiver {
-    Active,
-    /// The previous one, which does not know yet that it was deposed.
-    Deposed,
-}
 
 /// Caches the published image after a commit, and the invariant that it violates.
 type Publications = Memo<Published, Shared<Controller<Mutated>>, Option<&'static str>>;

@@ -14,8 +14,9 @@ use kraft_model::replica::{
     Acks, Effect, Effects, Event, Fetch, FetchOutcome, Fetched, Origin, Timer,
 };
 
+use super::action::Receiver;
 use super::config::ClusterModel;
-use super::quorum::{OPERATOR, Receiver, alter_id, alter_request, report_id};
+use super::quorum::{OPERATOR, alter_id, alter_request, report_id};
 use super::state::{AlterMessage, Broker, LateCopy, State, node};
 
 thread_local! {

@@ -2,32 +2,10 @@
 
 use super::mixed::{brokers, cluster, settings};
 use super::{
-    Action, State, of_brokers, of_clients, of_history, of_limits, of_operators, of_partitions,
-    of_releases,
+    Actions, MetadataModel, State, of_brokers, of_clients, of_history, of_limits, of_operators,
+    of_partitions, of_releases,
 };
 use crate::{Configuration, Mutated, Tier, configuration};
-
-type Actions = fn(&State) -> Vec<Action>;
-
-/// One configuration of the model.
-#[derive(Clone, Debug)]
-pub struct MetadataModel {
-    pub name: &'static str,
-    pub rules: Mutated,
-    /// The brokers of `start`, in words.
-    pub brokers: &'static str,
-    /// What `actions` and `probes` are about, in words.
-    pub about: &'static str,
-    pub start: fn() -> State,
-    /// The requests and notices in a state.
-    pub actions: Actions,
-    /// What is tried on a copy of each state, also after the last step.
-    pub probes: Actions,
-    /// Timers expire, and the controller fails over.
-    pub has_timeouts: bool,
-    /// The number of steps that change something.
-    pub steps: u8,
-}
 
 const fn of(name: &'static str, about: &'static str, actions: Actions, steps: u8) -> MetadataModel {
     MetadataModel {

@@ -21,10 +21,33 @@ mod of_releases;
 mod state;
 mod words;
 
-pub use config::{MetadataModel, configurations};
+pub use config::configurations;
 pub use state::{Action, State};
 
+use crate::Mutated;
 use crate::frame::{model, properties};
+
+type Actions = fn(&State) -> Vec<Action>;
+
+/// One configuration of the model.
+#[derive(Clone, Debug)]
+pub struct MetadataModel {
+    pub name: &'static str,
+    pub rules: Mutated,
+    /// The brokers of `start`, in words.
+    pub brokers: &'static str,
+    /// What `actions` and `probes` are about, in words.
+    pub about: &'static str,
+    pub start: fn() -> State,
+    /// The requests and notices in a state.
+    pub actions: Actions,
+    /// What is tried on a copy of each state, also after the last step.
+    pub probes: Actions,
+    /// Timers expire, and the controller fails over.
+    pub has_timeouts: bool,
+    /// The number of steps that change something.
+    pub steps: u8,
+}
 
 model!(MetadataModel {
     initial: |model| {

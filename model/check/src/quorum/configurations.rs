@@ -272,7 +272,7 @@ const PROBED_ELECTIONS: Bounds =
 pub(super) const PROBED_VOTERS: Bounds = Bounds { name: "quorum-probed-voters", ..RECONFIG };
 
 pub(crate) fn configurations() -> Vec<Configuration> {
-    let mut all = vec![
+    vec![
         configuration!(QuorumModel::<3>::probed(PROBED), Tier::Quick),
         configuration!(QuorumModel::<3>::probed(PROBED_ELECTIONS), Tier::Quick),
         configuration!(QuorumModel::<3>::probed(PROBED_VOTERS), Tier::Quick),
@@ -305,8 +305,5 @@ pub(crate) fn configurations() -> Vec<Configuration> {
         configuration!(QuorumModel::<5>::new(FOUR_AND_ONE), Tier::Full),
         configuration!(QuorumModel::<5>::new(TWO_OBSERVERS), Tier::Full),
         configuration!(QuorumModel::<4>::new(RECONFIG_FULL), Tier::Deep),
-    ];
-    all.extend(super::late::configurations());
-    all.extend(super::alone::configurations());
-    all
+    ]
 }

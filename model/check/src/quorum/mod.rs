@@ -76,7 +76,6 @@ use turn::Turn;
 
 pub use action::{Action, NetworkPartition};
 pub use bounds::{ANY_NUMBER, Bounds, Delivery, Reductions};
-pub(super) use configurations::configurations;
 pub(super) use mutations::mutations;
 pub use state::State;
 
@@ -182,4 +181,9 @@ impl<const N: usize> Model for QuorumModel<N> {
         }
         properties
     }
+}
+
+/// The configurations that must hold.
+pub(super) fn configurations() -> Vec<crate::Configuration> {
+    [configurations::configurations(), late::configurations(), alone::configurations()].concat()
 }

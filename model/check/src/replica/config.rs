@@ -5,7 +5,6 @@ use kraft_model::LeaderEpoch;
 use kraft_model::metadata::FormatLevel;
 
 use super::shell::ShellBudget;
-use super::shell::config::{ACKS, DELETIONS, LAG, TIMEOUTS};
 use super::state::Budget;
 use super::{Action, COMPARES, RESIGNS, Witness};
 
@@ -194,8 +193,8 @@ pub const FAULTS: ReplicaModel = ReplicaModel {
 };
 
 /// The configurations that must hold, the quick ones first.
-pub fn configurations() -> Vec<Configuration> {
-    let clusters = [
+pub(super) fn configurations() -> Vec<Configuration> {
+    vec![
         configuration!(PRODUCER, Tier::Quick),
         configuration!(TRANSACTION, Tier::Quick),
         configuration!(IN_FLIGHT, Tier::Quick),
@@ -206,18 +205,13 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(LATE_OBJECTION, Tier::Quick),
         configuration!(SUCCESSOR, Tier::Quick),
         configuration!(OLD_LEVEL, Tier::Quick),
-        configuration!(ACKS, Tier::Quick),
-        configuration!(TIMEOUTS, Tier::Quick),
-        configuration!(LAG, Tier::Quick),
-        configuration!(DELETIONS, Tier::Quick),
         configuration!(OUTAGE, Tier::Full),
         configuration!(FLUSHED, Tier::Full),
         configuration!(RESTARTS_FLUSHED, Tier::Full),
         configuration!(STOPS, Tier::Deep),
         configuration!(STOPS_FLUSHED, Tier::Deep),
         configuration!(FAULTS, Tier::Deep),
-    ];
-    super::alone::configurations().into_iter().chain(clusters).collect()
+    ]
 }
 
 /// A configuration with small bounds, for one bug.

@@ -35,7 +35,7 @@ mod state;
 pub use action::Action;
 pub use config::{
     FAULTS, FLUSHED, FRESH, IN_FLIGHT, PAGE_CACHE, PRODUCER, RESTARTS, ReplicaModel, SHRINKS,
-    TRANSACTION, configurations, mutations,
+    TRANSACTION, mutations,
 };
 pub use shell::ShellBudget;
 pub use state::{Budget, State};
@@ -67,6 +67,11 @@ model!(ReplicaModel {
     },
     properties: properties,
 });
+
+/// The configurations that must hold.
+pub fn configurations() -> Vec<crate::Configuration> {
+    [alone::configurations(), shell::config::configurations(), config::configurations()].concat()
+}
 
 fn properties(model: &ReplicaModel) -> Vec<Property<ReplicaModel>> {
     let mut all = vec![

@@ -6,13 +6,12 @@ use kraft_model::ErrorCode::InvalidUpdateVersion;
 use kraft_model::NodeId;
 use kraft_model::collect::CollectByInsert;
 use kraft_model::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
-use kraft_model::metadata::config::MIN_INSYNC_REPLICAS;
+use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, MIRROR_SOURCE};
 use kraft_model::metadata::{
     FORMAT_FEATURE, Feature, FeatureUpdate, FormatLevel, METADATA_VERSION,
-    METADATA_VERSION_FEATURE, Request, ResourceKind, Response, TRANSACTION_FEATURE,
+    METADATA_VERSION_FEATURE, NewTopic, Request, ResourceKind, Response, TRANSACTION_FEATURE,
 };
 
-use super::topics::is_mirror;
 use super::{Answer, Decision, ME, unless, worded};
 
 pub(super) const INTERNAL_TOPICS: [&str; 2] = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC];
@@ -139,4 +138,8 @@ impl Decision<'_> {
         self.told.features.insert(name.clone(), level);
         Ok(())
     }
+}
+
+pub(super) fn is_mirror(topic: &NewTopic) -> bool {
+    topic.configs.iter().any(|(key, _)| key == MIRROR_SOURCE.name)
 }

@@ -11,7 +11,6 @@ use kraft_model::ErrorCode::{
 use kraft_model::collect::CollectByInsert;
 use kraft_model::inline::Nodes;
 use kraft_model::limits::{MAX_PARTITIONS_PER_TOPIC, MAX_RECORDS_PER_BATCH, MAX_REPLICAS};
-use kraft_model::metadata::config::MIRROR_SOURCE;
 use kraft_model::metadata::{
     Configs, CreatePartitions, NewTopic, Partition, ResourceKind, Response, TopicCreated, TopicRef,
 };
@@ -19,7 +18,7 @@ use kraft_model::mirror::IdRange;
 use kraft_model::{NodeId, TopicId, TopicPartition};
 
 use super::configs::stored;
-use super::features::INTERNAL_TOPICS;
+use super::features::{INTERNAL_TOPICS, is_mirror};
 use super::told::{Topic, sorted};
 use super::{Answer, Decision, counts, has_repeats, placement, unless, worded};
 
@@ -180,10 +179,6 @@ impl Decision<'_> {
         self.told.topics.entry(id).and_modify(|topic| topic.partitions.extend(new));
         Ok(())
     }
-}
-
-pub(super) fn is_mirror(topic: &NewTopic) -> bool {
-    topic.configs.iter().any(|(key, _)| key == MIRROR_SOURCE.name)
 }
 
 fn is_legal(name: &str) -> bool {

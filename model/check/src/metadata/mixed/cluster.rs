@@ -9,7 +9,7 @@ use kraft_model::metadata::{
 use super::configs::set;
 use super::partitions::{all_ids, proposal, proposals, reports};
 use super::topics::configured;
-use super::{brokers, configs, forms, partitions, topics};
+use super::{LOOSE, PLAIN, STRICT, brokers, configs, forms, partitions, topics};
 use crate::frame::Witness;
 use crate::metadata::of_brokers::{
     alive, beat, defaults, epoch, join, process, running, silent, with_brokers,
@@ -17,13 +17,6 @@ use crate::metadata::of_brokers::{
 use crate::metadata::of_operators::{alter, create, nodes, on};
 use crate::metadata::of_partitions::{elect, ends, reassign, restart};
 use crate::metadata::{Action, MetadataModel, State};
-
-/// This topic has the cluster's policy.
-pub(super) const PLAIN: &str = "plain";
-/// This topic needs three replicas in sync, and forbids unclean elections.
-pub(super) const STRICT: &str = "strict";
-/// This topic allows unclean elections.
-pub(super) const LOOSE: &str = "loose";
 
 /// Only broker 2 has reported its logs.
 pub(in crate::metadata) fn newest() -> State {
@@ -61,6 +54,8 @@ fn troubled(mut state: State) -> State {
     state.apply(alive(&state, 3));
     for id in all_ids(&state).into_iter().filter(|id| !healthy.contains(id)) {
         let (target, isrs): (&[i32], &[&[i32]]) = match id.partition {
+            // New partitions get as many replicas as the first one will have, so that number changes in one topic.
+            0 if state.ghost.told.topic_id(STRICT) == Some(id.topic) => (&[3, 2, 4], &[&[1, 3]]),
             0 => (&[3, 2], &[&[1, 3]]),
             1 => (&[1, 2, 3], &[&[1, 2, 3], &[1]]),
             2 => (&[1, 2, 4], &[&[2, 1, 4]]),

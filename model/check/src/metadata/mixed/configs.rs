@@ -6,8 +6,8 @@ use kraft_model::metadata::config::{
 };
 use kraft_model::metadata::{ConfigChange, ConfigOp, Request, ResourceKind};
 
-use super::cluster::{LOOSE, PLAIN, STRICT};
 use super::forms::lists;
+use super::{LOOSE, PLAIN, STRICT};
 use crate::metadata::of_operators::change;
 
 pub(super) fn set(kind: ResourceKind, resource: &str, key: &str, value: &str) -> ConfigChange {

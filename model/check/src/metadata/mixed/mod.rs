@@ -11,3 +11,10 @@ mod forms;
 mod partitions;
 pub(super) mod settings;
 mod topics;
+
+/// This topic has the cluster's policy.
+const PLAIN: &str = "plain";
+/// This topic needs three replicas in sync, and forbids unclean elections.
+const STRICT: &str = "strict";
+/// This topic allows unclean elections.
+const LOOSE: &str = "loose";

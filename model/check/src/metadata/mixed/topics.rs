@@ -4,8 +4,8 @@ use kraft_model::TopicId;
 use kraft_model::metadata::config::MIN_INSYNC_REPLICAS;
 use kraft_model::metadata::{NewTopic, Request, TopicRef};
 
-use super::cluster::{LOOSE, PLAIN, STRICT};
 use super::forms::lists;
+use super::{LOOSE, PLAIN, STRICT};
 use crate::metadata::State;
 use crate::metadata::of_operators::{create, grow, on};
 

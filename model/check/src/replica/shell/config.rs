@@ -8,6 +8,7 @@ use super::ShellBudget;
 use crate::replica::config::small;
 use crate::replica::controller::BROKERS;
 use crate::replica::{Budget, ReplicaModel, State, Witness, diverges};
+use crate::{Configuration, Tier, configuration};
 
 const NOTHING: ShellBudget = ShellBudget {
     weak_appends: 0,
@@ -91,4 +92,13 @@ impl ShellBudget {
         let used = bounds.into_iter().filter(|&(count, _)| count > 0);
         used.map(|(count, events)| format!(", {count} {events}")).collect()
     }
+}
+
+pub(crate) fn configurations() -> Vec<Configuration> {
+    vec![
+        configuration!(ACKS, Tier::Quick),
+        configuration!(TIMEOUTS, Tier::Quick),
+        configuration!(LAG, Tier::Quick),
+        configuration!(DELETIONS, Tier::Quick),
+    ]
 }

@@ -7,61 +7,17 @@ mod actions;
 pub(super) mod config;
 pub(super) mod invariants;
 mod progress;
+mod state;
 
+pub use state::ShellBudget;
+pub(crate) use state::{Produce, Shell, Shells};
+
+use kraft_model::ErrorCode;
 use kraft_model::log::Log;
-use kraft_model::replica::{Acks, Appended, Effect, FetchPosition, RequestId, Timer};
-use kraft_model::{ErrorCode, NodeId, Offset};
+use kraft_model::replica::{Acks, Appended, Effect, Timer};
 
 use super::config::ReplicaModel;
-use super::controller::BROKERS;
 use super::state::{Broker, State};
-use crate::observed::RECORDS;
-
-/// The remaining part of each bound on the shells' events.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
-pub struct ShellBudget {
-    /// This many of the records can be sent with acks=0 or acks=1.
-    pub weak_appends: u8,
-    pub request_timeouts: u8,
-    pub lag_timeouts: u8,
-    pub alter_timeouts: u8,
-    pub deletions: u8,
-}
-
-/// The shells of all brokers, and what they have told their clients.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub struct Shells {
-    pub(super) brokers: [Shell; BROKERS],
-    pub(super) left: ShellBudget,
-    /// DeleteRecords has confirmed that the records below this offset are gone.
-    pub(super) deleted: Offset,
-    /// Whether a producer has got a response that is not true, or that it did not wait for.
-    pub(super) has_misinformed: bool,
-}
-
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub(super) struct Shell {
-    /// The produce requests that have no response yet.
-    pub requests: Vec<Produce>,
-    pub fetch: Option<(NodeId, FetchPosition)>,
-    /// Whether the lag timer of each follower runs.
-    pub lag_timers: [bool; BROKERS],
-    pub has_retry_timer: bool,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(super) struct Produce {
-    pub value: u8,
-    pub acks: Acks,
-}
-
-impl Produce {
-    /// Only ids below [`RECORDS`] count as acknowledged records that must survive.
-    pub(super) fn id(self) -> RequestId {
-        let first = if self.acks == Acks::All { 0 } else { RECORDS as RequestId };
-        first + RequestId::from(self.value)
-    }
-}
 
 impl State {
     pub(super) fn shell(&self, index: usize) -> Option<&Shell> {
