@@ -91,17 +91,16 @@ const OF_SEVERAL_REPLICAS: [&str; 6] = [
 ];
 
 /// What these lack, and where it is checked.
-const OF_OTHER_MODELS: [(&str, &str); 11] = [
-    ("Event::RequestExpired", "replica-alone"),
-    ("Event::FetchFailed", "replica-alone"),
+const OF_OTHER_MODELS: [(&str, &str); 10] = [
+    ("Event::RequestExpired", "replica-timeouts"),
+    ("Event::FetchFailed", "replica-timeouts"),
     ("Event::FollowerSilent", "replica-shrinks"),
     ("Event::Flushed", "replica-flush"),
-    ("Event::ProducersChecked", "replica-alone"),
-    ("Event::ReplicaRemoved", "replica-alone"),
+    ("Event::ReplicaRemoved", "replica-timeouts"),
     ("Event::Announced", "replica-alone"),
     ("Event::Mirrors", "mirror"),
     ("Effect::Reject", "replica-alone, below format level 4"),
-    ("Timer::Lag", "replica-alone"),
+    ("Timer::Lag", "replica-lag"),
     ("Timer::Report", "replica-alone"),
 ];
 
