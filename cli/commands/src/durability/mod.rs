@@ -65,7 +65,7 @@ pub struct DurabilityArgs {
     /// Play each story on a temporary local cluster. The exit code is 1 if one cannot be played
     #[arg(long)]
     demonstrate: bool,
-    /// Stop a search after so many states. Three replicas need 100,000, and a million take about 400 MB
+    /// Stop a search after so many states. Three replicas need 100,000, and a million take about 1 GB
     #[arg(long, value_name = "N", default_value_t = 1_000_000, value_parser = value_parser!(u32).range(1..))]
     states: u32,
     /// Write the answers as JSON

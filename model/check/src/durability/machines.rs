@@ -116,7 +116,13 @@ impl Machines<'_> {
                 if state.hosts[index].fault.is_some() {
                     continue;
                 }
-                self.give(state, index, Input::Metadata(state.controller.clone()));
+                // Only a leader reads more of the metadata than the leader and its epoch.
+                let replica = &state.hosts[index].broker.replica;
+                if replica.is_leader()
+                    || replica.leader_epoch() != state.controller.partition.leader_epoch
+                {
+                    self.give(state, index, Input::Metadata(state.controller.clone()));
+                }
                 let Broker { replica, log, .. } = &*state.hosts[index].broker;
                 if let Some(proposal) = replica.open_proposal() {
                     let answer = self.ask(state, index, Request::AlterPartition(proposal));
