@@ -25,6 +25,12 @@ register='curl -fsS -H "Content-Type: application/json" -d "{\"schema\": \"\\\"i
 echo "three nodes of Redpanda"
 project=redpanda
 compose up --detach
+# The container that creates the topic ends at once, which can change the bridge's MAC address: see `compose` in run.sh.
+bridge=$(podman network inspect redpanda_default --format '{{.NetworkInterface}}')
+ip link set "$bridge" address "$(< "/sys/class/net/$bridge/address")"
+for service in panda-0 panda-1 other; do
+  nsenter --net --target "$(podman inspect "redpanda_${service}_1" --format '{{.State.Pid}}')" ip neighbour flush all
+done
 await other 'rpk topic list | grep -E "orders +3 +3"'
 await panda-1 'rpk cluster health | grep -E "Healthy:.+true"; rpk cluster health | grep -F "[0 1 5]"'
 inside other "seq 100 | kraft produce orders; $register"
