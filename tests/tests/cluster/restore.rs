@@ -130,6 +130,12 @@ fn an_old_backup_keeps_the_logs_of_younger_topics() {
     write_topic(&brokers, "young");
 }
 
+/// The offset in a node's file `commit-point`, if it has one.
+fn committed_offset(cluster: &Cluster, id: i32) -> Option<u64> {
+    let path = cluster.node(id).data_dir().join(METADATA).join("commit-point");
+    fs::read_to_string(path).ok()?.split_whitespace().next()?.parse().ok()
+}
+
 /// Q15: `lose` gives the only controller another log, while the brokers are stopped or while they run. They keep their
 /// copies, from which the topics are then restored.
 fn brokers_keep_their_copies(
@@ -154,6 +160,7 @@ fn brokers_keep_their_copies(
         brokers.iter().for_each(|id| cluster.node_mut(*id).kill());
     }
     lose(&cluster, &older);
+    let last_old_batch = committed_offset(&cluster, 1);
     cluster.node_mut(1).start();
     if are_stopped {
         brokers.iter().for_each(|id| cluster.node_mut(*id).start());
@@ -171,6 +178,10 @@ fn brokers_keep_their_copies(
         assert!(health.status.code() == Some(3) && said.contains("gets no metadata"), "{health:?}");
     }
 
+    // Until then the brokers' copies continue the controller's, and `--restore` rightly takes them.
+    eventually("the controller has committed a batch of its own", || {
+        (committed_offset(&cluster, 1) > last_old_batch).then_some(())
+    });
     [1].iter().chain(&brokers).for_each(|id| cluster.node_mut(*id).kill());
     let copies = [copy(&cluster, brokers[0], "of-a-broker")];
     let both = format!("{},{}", copies[0].display(), copy(&cluster, 1, "other").display());
