@@ -28,7 +28,7 @@ pub(crate) struct Listed {
 pub(crate) async fn describe(registry: &Registry, name: &str) -> Result<Subject, Failure> {
     Ok(Subject {
         format: registry.entry(name, None).await?.schema_type.name(),
-        level: registry.level(name).await?.name(),
+        level: registry.compatibility(name).await?.level.name(),
         versions: registry.versions(name).await?,
     })
 }

@@ -55,19 +55,24 @@ impl Executor {
 
     fn result(&self, task: Task, random: &mut Rng) -> Result<Vec<u8>, Problem> {
         let (schema, operation) = match task {
-            Task::Needs { format, text } => return Ok(encode(&Schema::needs(format, &text)?)),
+            Task::Interface { format, text } => {
+                return Ok(encode(&Schema::interface(format, &text)?));
+            }
             Task::On(digest, operation) => (self.schema(&digest)?, operation),
         };
         Ok(match operation {
             Operation::Parse => encode(&()),
             Operation::Printed => encode(&schema.printed()),
             Operation::Inlined => encode(&schema.inlined()),
+            Operation::Bundled => encode(&schema.bundled()),
+            Operation::Warnings => encode(&schema.warnings()),
+            Operation::HasOnlyStrings => encode(&schema.has_only_strings()),
             Operation::Normalized => encode(&schema.normalized()?),
             Operation::Serialized => encode(&schema.serialized()),
             Operation::HasField(name) => encode(&schema.has_field(&name)),
-            Operation::Problems { level, old, name } => {
+            Operation::Problems { level, policy, old, name } => {
                 let level: Level = level.parse().expect("the parent sends the name of a level");
-                encode(&level.problems(schema, self.schema(&old)?, &name))
+                encode(&level.problems(policy, schema, self.schema(&old)?, &name)?)
             }
             Operation::Validate(payload) => {
                 schema.validate(&payload.framed())?;
@@ -78,10 +83,8 @@ impl Executor {
             Operation::Edited { old, json } => {
                 encode(&ByteBuf::from(schema.edited(&old.framed(), &json)?))
             }
-            Operation::Encode { json, fallback, message } => {
-                let encoded = |json| schema.encode(json, message.as_deref());
-                let bytes = encoded(&json).or_else(|why| encoded(&fallback).map_err(|_| why))?;
-                encode(&ByteBuf::from(bytes))
+            Operation::EncodeInput { text, message } => {
+                encode(&ByteBuf::from(schema.encode_input(&text, message.as_deref())?))
             }
             Operation::Generate { seed, message } => {
                 if let Some(seed) = seed {

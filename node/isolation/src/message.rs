@@ -3,7 +3,7 @@
 use std::io::{self, Read, Write};
 
 use kraft_schemas::wire::{Framed, SchemaId};
-use kraft_schemas::{Format, Import, Problem};
+use kraft_schemas::{Format, Import, Policy, Problem};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
@@ -13,7 +13,7 @@ use sha2::{Digest as _, Sha256};
 pub(crate) const COMMAND: &str = "schema-worker";
 /// A worker's first frame. Raise its number with each change of this file: on macOS a node starts the program that has
 /// replaced its own.
-pub(crate) const GREETING: &[u8] = b"kraft schema-worker 1";
+pub(crate) const GREETING: &[u8] = b"kraft schema-worker 2";
 
 /// The exit codes of a worker that ends during a step.
 pub(crate) mod exit {
@@ -62,7 +62,7 @@ pub(crate) type Reply = Vec<Result<ByteBuf, Problem>>;
 
 #[derive(Serialize, Deserialize)]
 pub(crate) enum Task {
-    Needs { format: Format, text: String },
+    Interface { format: Format, text: String },
     On(Digest, Operation),
 }
 
@@ -72,11 +72,15 @@ pub(crate) enum Operation {
     Parse,
     Printed,
     Inlined,
+    Bundled,
+    Warnings,
+    HasOnlyStrings,
     Normalized,
     Serialized,
     HasField(String),
     Problems {
         level: String,
+        policy: Policy,
         old: Digest,
         name: String,
     },
@@ -87,10 +91,8 @@ pub(crate) enum Operation {
         old: Payload,
         json: String,
     },
-    Encode {
-        json: String,
-        /// This is encoded if the schema refuses `json`. If it refuses both, the error is that of `json`.
-        fallback: String,
+    EncodeInput {
+        text: String,
         message: Option<String>,
     },
     /// Without a seed it continues the numbers of the task before it.

@@ -60,17 +60,10 @@ impl<L> Payloads<L, String> {
 }
 
 impl<L> Payloads<L, ByteBuf> {
-    /// The result is what follows the id in a record with `json`, or else with `fallback`. An error is that of `json`.
-    /// `message` chooses one of Protobuf's.
-    pub fn encode(
-        &mut self,
-        label: L,
-        schema: &Schema,
-        [json, fallback]: [String; 2],
-        message: Option<String>,
-    ) {
-        self.bytes += json.len() + fallback.len();
-        self.push(label, schema, Operation::Encode { json, fallback, message });
+    /// The result is what follows the id in a record with this input. `message` chooses one of Protobuf's.
+    pub fn encode(&mut self, label: L, schema: &Schema, text: String, message: Option<String>) {
+        self.bytes += text.len();
+        self.push(label, schema, Operation::EncodeInput { text, message });
     }
 }
 

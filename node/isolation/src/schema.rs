@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use fastrand::Rng;
 use kraft_schemas::wire::Framed;
-use kraft_schemas::{Format, Level, Problem, Replace, replaced_leaves};
+use kraft_schemas::{Format, Level, Policy, Problem, Replace, replaced_leaves};
 use serde::de::DeserializeOwned;
 use serde_bytes::ByteBuf;
 
@@ -44,6 +44,18 @@ impl Schema {
         self.result(Operation::Inlined)
     }
 
+    pub fn bundled(&self) -> Result<String, Error> {
+        self.result(Operation::Bundled)
+    }
+
+    pub fn warnings(&self) -> Result<Vec<String>, Error> {
+        self.result(Operation::Warnings)
+    }
+
+    pub fn has_only_strings(&self) -> Result<bool, Error> {
+        self.result(Operation::HasOnlyStrings)
+    }
+
     pub fn normalized(&self) -> Result<String, Error> {
         self.result(Operation::Normalized)
     }
@@ -57,9 +69,16 @@ impl Schema {
     }
 
     /// Says in sentences why it may not follow `old`. They call `old` by `name`, such as "version 3".
-    pub fn problems(&self, level: Level, old: &Schema, name: &str) -> Result<Vec<String>, Error> {
+    pub fn problems(
+        &self,
+        level: Level,
+        policy: Policy,
+        old: &Schema,
+        name: &str,
+    ) -> Result<Vec<String>, Error> {
         let operation = Operation::Problems {
             level: level.name().to_owned(),
+            policy,
             old: old.named.digest,
             name: name.to_owned(),
         };

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 
-use kraft_schemas::Format;
+use kraft_schemas::{Format, Interface};
 use serde::de::DeserializeOwned;
 use sha2::{Digest as _, Sha256};
 
@@ -44,9 +44,9 @@ impl Workers {
         OWN.clone()
     }
 
-    /// The names of the imports that a text refers to directly.
-    pub fn needs(&self, format: Format, text: &str) -> Result<Vec<String>, Error> {
-        self.result(&[], Task::Needs { format, text: text.to_owned() })
+    /// The names that a text declares, and the imports that it refers to directly.
+    pub fn interface(&self, format: Format, text: &str) -> Result<Interface, Error> {
+        self.result(&[], Task::Interface { format, text: text.to_owned() })
     }
 
     /// Has one task done. `sources` are the schemas that it names.

@@ -5,6 +5,8 @@
 
 use std::str::FromStr;
 
+use crate::policy::Policy;
+use crate::problem::Problem;
 use crate::schema::Schema;
 
 /// A compatibility level, such as `FULL_TRANSITIVE`. The default is `BACKWARD`.
@@ -79,18 +81,27 @@ impl Level {
     }
 
     /// Says in sentences why `new` may not follow `old`. They call `old` by `name`, such as "version 3".
-    pub fn problems(self, new: &Schema, old: &Schema, name: &str) -> Vec<String> {
+    ///
+    /// # Errors
+    /// There is no verdict, for example because the comparison has reached a limit.
+    pub fn problems(
+        self,
+        policy: Policy,
+        new: &Schema,
+        old: &Schema,
+        name: &str,
+    ) -> Result<Vec<String>, Problem> {
         let mut sentences = Vec::new();
         if matches!(self.direction, Direction::Backward | Direction::Full) {
-            for problem in new.problems_reading(old) {
+            for problem in new.problems_reading(old, policy)? {
                 sentences.push(format!("the new schema cannot read the data of {name}: {problem}"));
             }
         }
         if matches!(self.direction, Direction::Forward | Direction::Full) {
-            for problem in old.problems_reading(new) {
+            for problem in old.problems_reading(new, policy)? {
                 sentences.push(format!("{name} cannot read the data of the new schema: {problem}"));
             }
         }
-        sentences
+        Ok(sentences)
     }
 }

@@ -9,6 +9,7 @@ use std::str::FromStr;
 
 use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
+use serde_json::Value;
 use serde_json::value::RawValue;
 
 use crate::limits::DEPTH;
@@ -21,7 +22,7 @@ pub(crate) const BRANCH_PREFIX: &str = "\0branch ";
 /// A message quotes at most so many characters of a value.
 const BRIEF_CHARACTERS: usize = 60;
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum Json {
     Null,
     Bool(bool),
@@ -33,7 +34,7 @@ pub(crate) enum Json {
 }
 
 /// A member of an object.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct Member {
     pub name: String,
     pub value: Json,
@@ -156,14 +157,59 @@ impl Json {
         self
     }
 
-    /// The beginning of its text, which a message can quote.
-    pub(crate) fn brief(&self) -> String {
-        let text = self.to_string();
-        match text.char_indices().nth(BRIEF_CHARACTERS) {
-            Some((end, _)) => format!("{}...", &text[..end]),
-            None => text,
+    /// The member with this name, or the item with this index.
+    pub(crate) fn child(&self, step: &str) -> Option<&Json> {
+        self.get(step).or_else(|| self.items().get(step.parse::<usize>().ok()?))
+    }
+
+    /// The value at a JSON Pointer.
+    pub(crate) fn at(&self, pointer: &str) -> Option<&Json> {
+        steps(pointer).try_fold(self, |json, step| json.child(&step))
+    }
+
+    pub(crate) fn at_mut(&mut self, pointer: &str) -> Option<&mut Json> {
+        steps(pointer).try_fold(self, |json, step| match json {
+            Json::Object(members) => {
+                Some(&mut members.iter_mut().find(|member| member.name == step)?.value)
+            }
+            Json::Array(items) => items.get_mut(step.parse::<usize>().ok()?),
+            _ => None,
+        })
+    }
+
+    /// A number beyond the integers of 64 bits becomes the nearest float.
+    pub(crate) fn to_value(&self) -> Value {
+        match self {
+            Json::Null => Value::Null,
+            Json::Bool(value) => Value::Bool(*value),
+            Json::Number(digits) => digits
+                .parse()
+                .unwrap_or(if digits.starts_with('-') { f64::MIN } else { f64::MAX }.into()),
+            Json::Text(text) => Value::String(text.clone()),
+            Json::Array(items) => items.iter().map(Json::to_value).collect(),
+            Json::Object(members) => members
+                .iter()
+                .map(|member| (member.name.clone(), member.value.to_value()))
+                .collect(),
         }
     }
+
+    /// The beginning of its text, which a message can quote.
+    pub(crate) fn brief(&self) -> String {
+        brief(self.to_string())
+    }
+}
+
+pub(crate) fn brief(text: String) -> String {
+    match text.char_indices().nth(BRIEF_CHARACTERS) {
+        Some((end, _)) => format!("{}...", &text[..end]),
+        None => text,
+    }
+}
+
+/// The names and indexes in a JSON Pointer.
+pub(crate) fn steps(pointer: &str) -> impl Iterator<Item = String> {
+    pointer.split('/').skip(1).map(|step| step.replace("~1", "/").replace("~0", "~"))
 }
 
 fn deserialize<'a, T: Deserialize<'a>>(text: &'a str) -> Result<T, Problem> {

@@ -27,6 +27,7 @@ mod json;
 mod json_schema;
 mod leaves;
 mod limits;
+mod policy;
 mod problem;
 mod protobuf;
 mod samples;
@@ -36,8 +37,9 @@ mod tests;
 pub mod wire;
 
 pub use compatibility::Level;
-pub use import::Import;
+pub use import::{Import, Interface, Link, Need, collect_imports};
 pub use leaves::{Leaf, Replace, replace_leaves, replaced_leaves};
 pub use limits::SCHEMA_BYTES;
+pub use policy::Policy;
 pub use problem::Problem;
 pub use schema::{Format, Schema};

@@ -41,11 +41,6 @@ impl Budget {
         Ok(())
     }
 
-    /// Counts work that takes as long as several steps. The next level fails if that was too much.
-    pub(crate) fn spend(&mut self, steps: usize) {
-        self.steps = self.steps.saturating_add(steps.try_into().unwrap_or(u32::MAX));
-    }
-
     pub(crate) fn leave(&mut self) {
         self.depth -= 1;
     }

@@ -3,7 +3,7 @@
 //! A seed must always give the same records. So the order in which a generator draws its random
 //! numbers is part of its behaviour, also where it does not use one.
 
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
 use fastrand::Rng;
 
@@ -15,6 +15,8 @@ pub(crate) const SHALLOW: usize = 6;
 pub(crate) const SECONDS: Range<i64> = 1_577_836_800..1_893_456_000;
 /// The lengths of words, unless a schema demands another.
 pub(crate) const WORD_LENGTHS: Range<usize> = 4..10;
+/// No string or array is longer, whatever its schema demands.
+pub(crate) const LONGEST: usize = 100_000;
 
 const CONSONANTS: &[u8] = b"bdfgklmnprst";
 const VOWELS: &[u8] = b"aeiou";
@@ -49,4 +51,9 @@ pub(crate) fn uuid(random: &mut Rng) -> String {
     const FIXED_BITS: u128 = 0xf << 76 | 0x3 << 62;
     const VERSION_AND_VARIANT: u128 = 0x4 << 76 | 0x2 << 62;
     uuid_text(random.u128(..) & !FIXED_BITS | VERSION_AND_VARIANT)
+}
+
+pub(crate) fn nearest_allowed(size: usize, allowed: &RangeInclusive<usize>) -> usize {
+    // `clamp` would panic for a minimum above the maximum.
+    size.min(*allowed.end()).max(*allowed.start()).min(LONGEST)
 }

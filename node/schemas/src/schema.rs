@@ -4,11 +4,12 @@
 use fastrand::Rng;
 
 use crate::avro::{Avro, UnionStyle};
-use crate::import::Import;
+use crate::import::{Import, Interface, Need};
 use crate::json::Json;
 use crate::json_schema::JsonSchema;
 use crate::leaves::{Replace, replaced_leaves};
 use crate::limits::SCHEMA_BYTES;
+use crate::policy::Policy;
 use crate::problem::{Problem, wrong};
 use crate::protobuf::{Age, Protobuf};
 use crate::wire::Framed;
@@ -76,13 +77,16 @@ impl Schema {
         Ok(Schema { parsed })
     }
 
-    /// The names of the imports that a text refers to directly.
-    pub fn needs(format: Format, text: &str) -> Result<Vec<String>, Problem> {
+    /// The names that a text declares, and the imports that it refers to directly.
+    pub fn interface(format: Format, text: &str) -> Result<Interface, Problem> {
         check_size(text)?;
         match format {
-            Format::Avro => Avro::needs(text),
-            Format::Protobuf => Protobuf::needs(text),
-            Format::Json => JsonSchema::needs(text),
+            Format::Avro => Avro::interface(text),
+            Format::Protobuf => {
+                let needs = Protobuf::needs(text)?.into_iter().map(Need::named).collect();
+                Ok(Interface { needs, ..Interface::default() })
+            }
+            Format::Json => JsonSchema::interface(text),
         }
     }
 
@@ -99,7 +103,7 @@ impl Schema {
         match &self.parsed {
             Parsed::Avro(schema) => schema.printed().to_string(),
             Parsed::Protobuf(schema) => schema.printed(),
-            Parsed::Json(schema) => schema.written.to_string(),
+            Parsed::Json(schema) => schema.written().to_string(),
         }
     }
 
@@ -111,13 +115,29 @@ impl Schema {
         }
     }
 
+    /// A text of Avro or JSON Schema that needs no imports, because it contains them.
+    pub fn bundled(&self) -> String {
+        match &self.parsed {
+            Parsed::Json(schema) => schema.bundled().to_string(),
+            _ => self.inlined(),
+        }
+    }
+
+    /// Says which parts of a valid schema will not do what their author expects.
+    pub fn warnings(&self) -> Vec<String> {
+        match &self.parsed {
+            Parsed::Json(schema) => schema.warnings(),
+            _ => Vec::new(),
+        }
+    }
+
     /// A text that is equal for schemas that differ only in their spelling. Protobuf's messages and
     /// Avro's fields keep their order, because records depend on it.
     pub fn normalized(&self) -> Result<String, Problem> {
         Ok(match &self.parsed {
             Parsed::Avro(schema) => schema.normalized()?.to_string(),
             Parsed::Protobuf(schema) => schema.normalized(),
-            Parsed::Json(schema) => schema.written.clone().sorted().to_string(),
+            Parsed::Json(schema) => schema.written().clone().sorted().to_string(),
         })
     }
 
@@ -141,22 +161,28 @@ impl Schema {
     /// Checks that the payload is a value of this schema.
     pub fn validate(&self, framed: &Framed<'_>) -> Result<(), Problem> {
         match &self.parsed {
-            Parsed::Json(schema) => schema.validate(&Json::parse(payload_text(framed)?)?),
+            Parsed::Json(schema) => schema.validate_text(payload_text(framed)?),
             _ => self.decode(framed).map(drop),
         }
     }
 
     /// What this schema cannot read of the data that was written with another one.
-    pub(crate) fn problems_reading(&self, writer: &Schema) -> Vec<Problem> {
+    pub(crate) fn problems_reading(
+        &self,
+        writer: &Schema,
+        policy: Policy,
+    ) -> Result<Vec<Problem>, Problem> {
         match (&self.parsed, &writer.parsed) {
             (Parsed::Avro(reader), Parsed::Avro(writer)) => reader.problems_reading(writer),
-            (Parsed::Protobuf(reader), Parsed::Protobuf(writer)) => reader.problems_reading(writer),
-            (Parsed::Json(reader), Parsed::Json(writer)) => reader.problems_reading(writer),
-            _ => vec![Problem::new(format!(
-                "{} cannot read {}",
-                self.format().name(),
-                writer.format().name()
-            ))],
+            (Parsed::Protobuf(reader), Parsed::Protobuf(writer)) => {
+                Ok(reader.problems_reading(writer))
+            }
+            (Parsed::Json(reader), Parsed::Json(writer)) => reader.problems_reading(writer, policy),
+            _ => {
+                let reason =
+                    format!("{} cannot read {}", self.format().name(), writer.format().name());
+                Ok(vec![Problem::new(reason)])
+            }
         }
     }
 
@@ -222,6 +248,37 @@ impl Schema {
                 let value = Json::parse(json)?;
                 schema.validate(&value)?;
                 Ok(value.to_string().into_bytes())
+            }
+        }
+    }
+
+    /// [Encodes](Self::encode) what a user has written, where a string may lack its quotes. JSON that does not
+    /// fit is never taken for such a string, unless the schema [has only strings](Self::has_only_strings).
+    pub fn encode_input(&self, text: &str, message: Option<&str>) -> Result<Vec<u8>, Problem> {
+        self.encode(text, message).or_else(|problem| {
+            let start = text.trim_start();
+            let is_json = Json::parse(text).is_ok();
+            let is_unquoted = match &self.parsed {
+                _ if self.has_only_strings() => !(is_json && start.starts_with('"')),
+                _ if is_json || start.starts_with(['{', '[', '"']) => false,
+                Parsed::Json(schema) => schema.named_types().contains("string"),
+                Parsed::Avro(_) | Parsed::Protobuf(_) => true,
+            };
+            if !is_unquoted {
+                return Err(problem);
+            }
+            let as_string = self.encode(&Json::text(text).to_string(), message);
+            as_string.map_err(|of_string| if self.has_only_strings() { of_string } else { problem })
+        })
+    }
+
+    /// Whether each of its values is a string in JSON, or null.
+    pub fn has_only_strings(&self) -> bool {
+        match &self.parsed {
+            Parsed::Avro(schema) => schema.has_only_strings(),
+            Parsed::Protobuf(_) => false,
+            Parsed::Json(schema) => {
+                schema.named_types().into_iter().filter(|name| *name != "null").eq(["string"])
             }
         }
     }

@@ -5,7 +5,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use kraft_schemas::wire::{Framed, framed};
-use kraft_schemas::{Format, Level, Schema};
+use kraft_schemas::{Format, Level, Policy, Schema};
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|bytes: &[u8]| {
@@ -28,7 +28,7 @@ fuzz_target!(|bytes: &[u8]| {
     }
     drop((schema.printed(), schema.inlined(), schema.normalized(), schema.serialized()));
     let level: Level = "FULL".parse().expect("it is a level");
-    level.problems(&schema, other.as_ref().unwrap_or(&schema), "the other");
+    drop(level.problems(Policy::Strict, &schema, other.as_ref().unwrap_or(&schema), "the other"));
     let record = framed(1, parts.next().unwrap_or_default());
     let record = Framed::of(&record, None).expect("it has an id");
     drop(schema.validate(&record));

@@ -1,12 +1,13 @@
 //! The requests to a registry.
 
+use std::collections::BTreeMap;
+
 use kraft_isolation::{Error, Schema, Source, Workers};
 use kraft_schemas::wire::SchemaId;
-use kraft_schemas::{Format, Import, Level};
+use kraft_schemas::{Format, Level, Link, Policy, collect_imports};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::files::SchemaFile;
 use super::http::Registry;
 use crate::percent::encode;
 use kraft_output::Failure;
@@ -46,6 +47,20 @@ pub struct Reference {
     pub name: String,
     pub subject: String,
     pub version: i32,
+}
+
+impl Entry {
+    fn links(&self) -> Vec<Link<(String, i32)>> {
+        let link = |Reference { name, subject, version }| Link { name, target: (subject, version) };
+        self.references.iter().cloned().map(link).collect()
+    }
+}
+
+/// The settings by which a registry judges a new version.
+#[derive(Clone, Copy, Default)]
+pub struct Compatibility {
+    pub level: Level,
+    pub policy: Policy,
 }
 
 fn path_of(subject: &str) -> String {
@@ -181,39 +196,44 @@ impl Registry {
     }
 
     /// That of the subject, or else the registry's.
-    pub async fn level(&self, subject: &str) -> Result<Level, Failure> {
+    pub async fn compatibility(&self, subject: &str) -> Result<Compatibility, Failure> {
         let failed = format!("cannot read the compatibility level of '{subject}'");
         for path in
             [format!("/config/{}?defaultToGlobal=true", encode(subject)), "/config".to_owned()]
         {
             let config: Value = self.call("GET", &path, None, &failed).await?.unwrap_or_default();
             if let Some(name) = config["compatibilityLevel"].as_str() {
-                return name.parse().map_err(|why| Failure::new(&failed).because(why));
+                let level = name.parse().map_err(|why| Failure::new(&failed).because(why))?;
+                let policy = config["compatibilityPolicy"].as_str().map(str::parse).transpose();
+                let policy = policy.map_err(|why| Failure::new(&failed).because(why))?;
+                return Ok(Compatibility { level, policy: policy.unwrap_or_default() });
             }
         }
-        Ok(Level::default())
+        Ok(Compatibility::default())
     }
 
     /// With all that it refers to. The inner error is the reason why kraft cannot parse it.
     pub async fn parsed(&self, entry: &Entry) -> Result<Result<Schema, String>, Failure> {
-        let (mut imports, mut begun) = (Vec::new(), Vec::new());
-        // A reference with its text is complete when it comes up again.
-        let mut due = Vec::from_iter(entry.references.iter().rev().map(|it| (it.clone(), None)));
-        while let Some((reference, text)) = due.pop() {
-            if let Some(text) = text {
-                imports.push(Import { name: reference.name, text });
-            } else if begun.len() >= REFERENCES {
+        let mut fetched = BTreeMap::new();
+        let mut pending = entry.links();
+        while let Some(Link { target, .. }) = pending.pop() {
+            if fetched.contains_key(&target) {
+                continue;
+            }
+            if fetched.len() >= REFERENCES {
                 return Ok(Err(format!(
                     "it has more than {REFERENCES} references, which is the limit"
                 )));
-            } else if !begun.contains(&reference) {
-                let Entry { schema, references, .. } =
-                    self.entry(&reference.subject, Some(reference.version)).await?;
-                begun.push(reference.clone());
-                due.push((reference, Some(schema)));
-                due.extend(references.into_iter().rev().map(|it| (it, None)));
             }
+            let (subject, version) = &target;
+            let imported = self.entry(subject, Some(*version)).await?;
+            pending.extend(imported.links());
+            fetched.insert(target, imported);
         }
+        let imports = collect_imports(entry.links(), |link| {
+            let imported = &fetched[&link.target];
+            Ok::<_, Failure>((imported.schema.clone(), imported.links()))
+        })?;
         let (format, text) = (entry.schema_type, entry.schema.clone());
         let source = Source { format, text, imports, is_stored: true };
         match Workers::of_command().and_then(|workers| Schema::parse(&workers, source)) {
@@ -224,37 +244,7 @@ impl Registry {
         }
     }
 
-    /// Each import becomes a subject of its name, as with Confluent's serializers.
-    pub async fn register(&self, subject: &str, file: &SchemaFile) -> Result<Entry, Failure> {
-        let mut known = Vec::<Reference>::new();
-        let references = |text, known: &[Reference]| -> Result<Vec<Reference>, Failure> {
-            let needed = Workers::of_command()
-                .and_then(|workers| workers.needs(file.schema.format(), text))
-                .map_err(|why| {
-                    Failure::new(format!("cannot register a schema for '{subject}'")).because(why)
-                })?;
-            Ok(known.iter().filter(|known| needed.contains(&known.name)).cloned().collect())
-        };
-        for Import { name, text } in &file.imports {
-            let entry = self
-                .register_text(name, file.schema.format(), text, references(text, &known)?)
-                .await?;
-            known.push(Reference {
-                name: name.clone(),
-                subject: name.clone(),
-                version: entry.version.unwrap_or(-1),
-            });
-        }
-        self.register_text(
-            subject,
-            file.schema.format(),
-            &file.text,
-            references(&file.text, &known)?,
-        )
-        .await
-    }
-
-    async fn register_text(
+    pub(super) async fn register_text(
         &self,
         subject: &str,
         format: Format,

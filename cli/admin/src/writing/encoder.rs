@@ -9,7 +9,7 @@ use kraft_output::Failure;
 use kraft_schemas::Format;
 use kraft_schemas::wire::framed;
 
-use crate::registry::{Registry, SchemaFile};
+use crate::registry::{Registry, SchemaFile, SchemaFiles};
 
 /// So many random records are asked for at once.
 const GENERATED: usize = 256;
@@ -27,14 +27,12 @@ impl Part {
         format!("the {} in line {line} does not fit its schema: {why}", self.name)
     }
 
-    /// The JSON of a key or a value, and the same as a string: one has lost its quotes in a record of JSON or CSV.
-    fn spellings(&self, line: usize, bytes: &[u8]) -> Result<[String; 2], String> {
+    fn text(&self, line: usize, bytes: &[u8]) -> Result<String, String> {
         if bytes.first() == Some(&0) {
             let why = "it is encoded already, as in a dump; leave out the option for its schema";
             return Err(self.misfit(line, why));
         }
-        let text = str::from_utf8(bytes).map_err(|_| self.misfit(line, "it is not JSON"))?;
-        Ok([text.to_owned(), serde_json::json!(text).to_string()])
+        String::from_utf8(bytes.to_vec()).map_err(|_| self.misfit(line, "it is not JSON"))
     }
 }
 
@@ -46,12 +44,19 @@ pub struct Encoder {
     generated: VecDeque<Result<Vec<u8>, Error>>,
 }
 
-async fn find(registry: &Registry, source: &str, subject: &str) -> Result<(i32, Schema), Failure> {
+async fn find(
+    registry: &Registry,
+    files: &mut SchemaFiles,
+    source: &str,
+    subject: &str,
+) -> Result<(i32, Schema), Failure> {
     let (entry, schema) = if SchemaFile::is_named(source) {
-        let file = SchemaFile::read(Path::new(source))?;
+        let file = files.read(Path::new(source))?;
+        file.warn();
         (registry.register(subject, &file).await?, file.schema)
     } else {
         let failed = |why: Failure| match source.ends_with(".avsc")
+            || source.ends_with(".avro")
             || source.ends_with(".proto")
             || source.ends_with(".json")
         {
@@ -79,10 +84,11 @@ impl Encoder {
     pub async fn set_key_schema(
         &mut self,
         registry: &Registry,
+        files: &mut SchemaFiles,
         topic: &str,
         source: &str,
     ) -> Result<(), Failure> {
-        let (id, schema) = find(registry, source, &format!("{topic}-key")).await?;
+        let (id, schema) = find(registry, files, source, &format!("{topic}-key")).await?;
         self.parts[0] = Some(Part { name: "key", id, schema, message: None });
         Ok(())
     }
@@ -91,11 +97,12 @@ impl Encoder {
     pub async fn set_value_schema(
         &mut self,
         registry: &Registry,
+        files: &mut SchemaFiles,
         topic: &str,
         source: &str,
         message: Option<String>,
     ) -> Result<(), Failure> {
-        let (id, schema) = find(registry, source, &format!("{topic}-value")).await?;
+        let (id, schema) = find(registry, files, source, &format!("{topic}-value")).await?;
         if message.is_some() && schema.format() != Format::Protobuf {
             let why = format!("it is for Protobuf, and '{source}' is {}", schema.format().name());
             return Err(Failure::new("cannot use --message").because(why).next("leave it out"));
@@ -128,6 +135,11 @@ impl Encoder {
         self.parts[1].is_some()
     }
 
+    /// Whether a value that begins like an object or an array is one, and no string without its quotes.
+    pub(super) fn has_structured_values(&self) -> Result<bool, Error> {
+        self.parts[1].as_ref().map_or(Ok(false), |part| Ok(!part.schema.has_only_strings()?))
+    }
+
     pub(super) fn has_schemas(&self) -> bool {
         self.parts.iter().any(Option::is_some)
     }
@@ -152,9 +164,9 @@ impl Encoder {
             let line = record.line;
             for (part, bytes) in self.parts.iter().zip([&mut record.key, &mut record.value]) {
                 let (Some(part), Some(bytes)) = (part, bytes) else { continue };
-                let spellings = part.spellings(line, bytes).map_err(|why| (index, why))?;
+                let text = part.text(line, bytes).map_err(|why| (index, why))?;
                 let place = Place { index, line, part, bytes };
-                waiting.encode(place, &part.schema, spellings, part.message.clone());
+                waiting.encode(place, &part.schema, text, part.message.clone());
             }
             Ok(())
         });

@@ -70,7 +70,10 @@ async fn write_all(
                 writer.write(producer, &record).await?;
             }
         }
-        Source::Input { reader, has_plain_lines } => {
+        Source::Input { mut reader, has_plain_lines } => {
+            if encoder.has_structured_values().map_err(|why| failure(why.to_string()))? {
+                reader.join_lines_of_json();
+            }
             let misfit = |why: String| failure(why).next("all records before it are written");
             let mut reader = EncodedReader::new(reader, encoder, &misfit);
             reader.skips_blank_lines = has_plain_lines;

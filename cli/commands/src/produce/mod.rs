@@ -36,6 +36,9 @@ pub struct ProduceArgs {
     /// Read records in CSV, whose header names the columns: value, key, headers, timestamp
     #[arg(long, conflicts_with_all = ["key_separator", "key", "header", "json", "raw"])]
     csv: bool,
+    /// Write the whole input as the value of one record, byte for byte, or with --schema as one value in JSON
+    #[arg(long, conflicts_with_all = ["key_separator", "json", "csv"])]
+    whole_file: bool,
     #[command(flatten)]
     options: ProducerArgs,
     #[command(flatten)]
@@ -111,18 +114,26 @@ impl ProduceArgs {
         match (self.json, self.csv) {
             (true, _) => Syntax::Json,
             (_, true) => Syntax::Csv { has_tombstones: self.form.tombstones },
+            _ if self.whole_file => {
+                let mut form = self.form.clone();
+                form.raw |= self.schemas.schema.is_none();
+                Syntax::WholeFile(form)
+            }
             _ => Syntax::Lines(self.form.clone()),
         }
     }
 
     fn source(&self) -> Result<Source, Failure> {
         if let Some(count) = self.schemas.generate {
+            if self.form.tombstones || self.form.raw {
+                notice("warning: --tombstones and --raw have no effect with --generate");
+            }
             return Ok(Source::Generated(count));
         }
         let file = self.file.as_deref().filter(|path| path.as_os_str() != "-");
         let reader =
             RecordReader::open(file, self.syntax(), Purpose::Produce, cannot_produce(&self.topic))?;
-        Ok(Source::Input { reader, has_plain_lines: !self.json && !self.csv })
+        Ok(Source::Input { reader, has_plain_lines: matches!(self.syntax(), Syntax::Lines(_)) })
     }
 }
 

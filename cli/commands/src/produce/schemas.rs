@@ -1,17 +1,18 @@
 //! The options of `kraft produce` that name schemas.
 
+use kraft_admin::registry::SchemaFile;
 use kraft_admin::writing::Encoder;
 use kraft_local::target::Target;
-use kraft_output::Failure;
+use kraft_output::{Failure, notice};
 
-use crate::schemas::RegistryArgs;
+use crate::schemas::{IncludeArgs, RegistryArgs};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct SchemaArgs {
-    /// Each value is plain JSON, and is written with this schema: a subject's latest one, or a file, which is registered
+    /// Each value is plain JSON, in one line or several, and is written with this schema: a subject's latest one, or a file, which is registered
     /// as TOPIC-value. The registry is that of --schema-registry, of SCHEMA_REGISTRY_URL, or the local cluster's
     #[arg(long, value_name = "FILE|SUBJECT")]
-    schema: Option<String>,
+    pub schema: Option<String>,
     /// As --schema, but for the keys. A file is registered as TOPIC-key
     #[arg(long, value_name = "FILE|SUBJECT")]
     key_schema: Option<String>,
@@ -19,24 +20,36 @@ pub(super) struct SchemaArgs {
     #[arg(long, value_name = "NAME", requires = "schema")]
     message: Option<String>,
     /// Read no input, but write so many random records that fit the schemas
-    #[arg(long, value_name = "N", requires = "schema", conflicts_with_all = ["file", "json", "csv", "key_separator", "key", "header"])]
+    #[arg(long, value_name = "N", requires = "schema", conflicts_with_all = ["file", "whole_file", "json", "csv", "key_separator", "key", "header"])]
     pub generate: Option<usize>,
     /// The seed of the records of --generate [default: a random one]
     #[arg(long, value_name = "N", requires = "generate")]
     seed: Option<u64>,
+    #[command(flatten)]
+    includes: IncludeArgs,
     #[command(flatten)]
     registry: RegistryArgs,
 }
 
 impl SchemaArgs {
     pub(super) async fn encoder(&self, topic: &str, target: &Target) -> Result<Encoder, Failure> {
+        let sources = Vec::from_iter(self.schema.iter().chain(&self.key_schema));
+        if sources.is_empty() && self.registry.schema_registry.is_some() {
+            notice("warning: --schema-registry has no effect without --schema or --key-schema");
+        }
+        if !self.includes.include.is_empty()
+            && !sources.iter().any(|source| SchemaFile::is_named(source))
+        {
+            notice("warning: --include has no effect unless --schema or --key-schema names a file");
+        }
+        let files = &mut self.includes.files()?;
         let mut encoder = Encoder::new(self.seed);
         if let Some(source) = &self.key_schema {
-            encoder.set_key_schema(&self.registry.any(target)?, topic, source).await?;
+            encoder.set_key_schema(&self.registry.any(target)?, files, topic, source).await?;
         }
         if let Some(source) = &self.schema {
             let registry = self.registry.any(target)?;
-            encoder.set_value_schema(&registry, topic, source, self.message.clone()).await?;
+            encoder.set_value_schema(&registry, files, topic, source, self.message.clone()).await?;
         }
         Ok(encoder)
     }

@@ -27,6 +27,11 @@ pub(super) fn record(
         }
     };
     let mut fields = Fields::of_record(text, line)?;
+    if fields.has("schema") && fields.has("payload") && fields.names().count() == 2 {
+        remarks.say("each object with \"schema\" and \"payload\" is taken whole, as a value of Kafka Connect");
+        let whole = serde_json::from_str(text).map_err(|why| why.to_string())?;
+        return Ok(FileRecord { line, value: bytes(whole)?, ..FileRecord::default() });
+    }
     let partition = fields.peek(&["partition", "partitionID", "Partition"]).unwrap_or_default();
     remarks.follow(fields.peek(&["topic"]), partition, fields.peek(&["offset", "Offset"]));
     if fields.peek(&["timestamp_ms"]).is_some_and(|it| it.len() == 10) {

@@ -31,8 +31,12 @@ pub use self::text::LineForm;
 #[derive(Clone)]
 pub enum Syntax {
     Lines(LineForm),
+    /// All of the input is one value.
+    WholeFile(LineForm),
     Json,
-    Csv { has_tombstones: bool },
+    Csv {
+        has_tombstones: bool,
+    },
 }
 
 impl Syntax {
@@ -68,7 +72,7 @@ impl RecordReader {
     ) -> Result<RecordReader, Failure> {
         let name = path.map_or("standard input".to_owned(), |it| format!("'{}'", it.display()));
         let content = match &syntax {
-            Syntax::Lines(form) => (!form.raw).then_some(Content::Bytes),
+            Syntax::Lines(form) | Syntax::WholeFile(form) => (!form.raw).then_some(Content::Bytes),
             _ => Some(Content::Text),
         };
         let chunks = chunks(path, content).doing(|| format!("cannot read {name}"))?;
@@ -91,6 +95,13 @@ impl RecordReader {
         }
         let syntax = Syntax::by_name(&path.to_string_lossy()).map_or(Syntax::Json, |it| it.1);
         RecordReader::open(Some(path), syntax, purpose, failed)
+    }
+
+    /// Lets a value that begins an object or an array go on over the following lines.
+    pub fn join_lines_of_json(&mut self) {
+        if let Syntax::Lines(form) = &mut self.syntax {
+            form.has_json_values = true;
+        }
     }
 
     /// `None` at the end. Cancelling it loses nothing.
@@ -127,13 +138,20 @@ impl RecordReader {
         let RecordReader { pieces, syntax, purpose, table, remarks, .. } = self;
         match syntax {
             Syntax::Lines(form) => {
-                let Some((line, text)) = pieces.next_line() else {
+                let next = match form.has_json_values {
+                    true => pieces.next_lines_of_json(|line| form.value_in(line)),
+                    false => pieces.next_line(),
+                };
+                let Some((line, text)) = next else {
                     if pieces.has_ended {
                         form.review(remarks);
                     }
                     return Ok(None);
                 };
                 form.record(line, text, remarks).map(Some).map_err(|why| (line, why))
+            }
+            Syntax::WholeFile(form) => {
+                Ok(pieces.whole().map(|value| form.with_options(1, None, value)))
             }
             Syntax::Json => match pieces.next_object()? {
                 Some((line, text)) => {
@@ -156,6 +174,7 @@ impl RecordReader {
     fn wrong(&self, line: usize, why: &str) -> Failure {
         let example = match (&self.syntax, self.purpose) {
             (Syntax::Lines(_), _) => "a line is one record",
+            (Syntax::WholeFile(_), _) => "with --whole-file all of the input is one record",
             (Syntax::Json, Purpose::Produce) => {
                 r#"a record is like {"key": "a", "value": "b"}; for CSV pass --csv, and for whole values neither"#
             }

@@ -16,6 +16,8 @@ pub(super) struct Pieces {
     lines: usize,
     /// So many bytes of that piece are known not to end it.
     searched: usize,
+    /// So many of these are whole lines of JSON that goes on.
+    joined: usize,
     object: Nesting,
     is_in_array: bool,
 }
@@ -74,6 +76,40 @@ impl Pieces {
         Some((line, &self.bytes[range]))
     }
 
+    /// As [`next_line`](Self::next_line), with all further lines of an object or an array that its value begins.
+    pub(super) fn next_lines_of_json(
+        &mut self,
+        value_in: impl Fn(&[u8]) -> &[u8],
+    ) -> Option<Piece<'_>> {
+        let found = loop {
+            let rest = &self.bytes[self.at + self.searched..];
+            let Some(end) = rest.iter().position(|byte| *byte == b'\n') else { break None };
+            let mut line = &self.bytes[self.at + self.joined..=self.at + self.searched + end];
+            if self.joined == 0 {
+                line = value_in(line).trim_ascii_start();
+            }
+            let is_nested = self.joined > 0 || matches!(line, [b'{' | b'[', ..]);
+            if !is_nested || line.iter().any(|byte| self.object.ends_with(*byte)) {
+                break Some(end);
+            }
+            self.searched += end + 1;
+            self.joined = self.searched;
+        };
+        let (line, range) = (self.line(), self.cut(found)?);
+        (self.object, self.joined) = (Nesting::default(), 0);
+        self.lines += self.bytes[range.clone()].iter().filter(|byte| **byte == b'\n').count();
+        Some((line, &self.bytes[range]))
+    }
+
+    /// All of the input, once, when it has ended. It may be empty.
+    pub(super) fn whole(&mut self) -> Option<&[u8]> {
+        if !self.has_ended || self.lines > 0 {
+            return None;
+        }
+        (self.lines, self.at) = (1, self.bytes.len());
+        Some(&self.bytes)
+    }
+
     /// Objects may follow each other, or be in arrays.
     pub(super) fn next_object(&mut self) -> Result<Option<Piece<'_>>, (usize, String)> {
         if !self.find_object().map_err(|why| (self.line(), why.to_owned()))? {
@@ -130,6 +166,28 @@ impl Pieces {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn lines_of_json_are_joined_however_the_chunks_are_cut() {
+        let values = [
+            (1, "{\r\n \"a\": \"}\",\n\n \"b\": [{}]\n}\n"),
+            (6, "7\n"),
+            (7, "[]\n"),
+            (8, " [\n1]"),
+        ];
+        let text = String::from_iter(values.map(|(_, value)| value));
+        for size in 1..text.len() {
+            let (mut pieces, mut found) = (Pieces::default(), Vec::new());
+            for chunk in text.as_bytes().chunks(size).chain([&[][..]]) {
+                pieces.push(chunk);
+                pieces.has_ended = chunk.is_empty();
+                while let Some((line, value)) = pieces.next_lines_of_json(|line| line) {
+                    found.push((line, String::from_utf8_lossy(value).into_owned()));
+                }
+            }
+            assert_eq!(found, values.map(|(line, value)| (line, value.to_owned())));
+        }
+    }
 
     #[test]
     fn objects_are_whole_however_the_chunks_are_cut() {

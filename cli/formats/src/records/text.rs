@@ -29,6 +29,8 @@ pub struct LineForm {
     #[arg(long)]
     pub raw: bool,
     #[arg(skip)]
+    pub(super) has_json_values: bool,
+    #[arg(skip)]
     has_had_key: bool,
     /// The first line without a key.
     #[arg(skip)]
@@ -75,24 +77,38 @@ impl LineForm {
                 "each whole line becomes a value; to copy the records of a dump, pass --json",
             );
         }
-        let (key, value) = match &self.key {
-            Some(key) => (Some(key.as_bytes()), text),
-            None => split_key(text, self.key_separator.as_ref().map(|it| &it.0[..])),
-        };
+        if line == 1 && !self.has_json_values && matches!(text.trim_ascii(), b"{" | b"[") {
+            remarks.warn("it looks like JSON over several lines, and each line becomes a record; for one record pass --whole-file");
+        }
+        let (key, value) = split_key(text, self.separator());
         if self.needs_key && key.is_none() {
             return Err("it has no key separator".to_owned());
         }
         self.has_had_key |= key.is_some();
         self.keyless = self.keyless.or(key.is_none().then_some(line));
+        Ok(self.with_options(line, key, value))
+    }
+
+    fn separator(&self) -> Option<&[u8]> {
+        self.key_separator.as_ref().map(|separator| &separator.0[..])
+    }
+
+    pub(super) fn value_in<'a>(&self, line: &'a [u8]) -> &'a [u8] {
+        split_key(line, self.separator()).1
+    }
+
+    /// Makes a record that has the key and the headers of the options.
+    pub(super) fn with_options(&self, line: usize, key: Option<&[u8]>, value: &[u8]) -> FileRecord {
+        let key = self.key.as_ref().map(String::as_bytes).or(key);
         let headers =
             self.header.iter().map(|(key, value)| (key.clone().into(), Some(value.clone().into())));
-        Ok(FileRecord {
+        FileRecord {
             line,
             key: key.map(<[u8]>::to_vec),
             value: (!self.tombstones || !value.is_empty()).then(|| value.to_vec()),
             headers: headers.collect(),
             ..FileRecord::default()
-        })
+        }
     }
 
     /// After the last line.

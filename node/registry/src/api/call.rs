@@ -5,7 +5,7 @@ use kraft_base::registry::ApiRequest;
 use kraft_model::schemas::{DEFAULT_CONTEXT, in_context};
 use serde_json::Value as Json;
 
-use super::endpoint::Endpoint;
+use super::endpoint::{Endpoint, context_named};
 use super::error::Error;
 use super::route::Route;
 
@@ -87,11 +87,6 @@ impl Call {
     fn positive_number(&self, name: &str) -> Option<usize> {
         self.parameter(name)?.parse().ok().filter(|number| *number > 0)
     }
-}
-
-/// A path may spell the context `.test` as `test`, `.test` or `:.test:`.
-fn context_named(name: &str) -> String {
-    format!(".{}", name.trim_matches(':').trim_start_matches('.'))
 }
 
 fn parse_query(query: &str) -> Vec<Parameter> {

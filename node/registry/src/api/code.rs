@@ -30,6 +30,7 @@ pub(crate) const OPERATION_NOT_PERMITTED: u32 = 42205;
 pub(crate) const REFERENCE_EXISTS: u32 = 42206;
 pub(crate) const INVALID_SUBJECT: u32 = 42208;
 pub(crate) const SCHEMA_TOO_LARGE: u32 = 42209;
+pub(crate) const CONTEXT_NOT_EMPTY: u32 = 42211;
 
 pub(crate) const STORE_ERROR: u32 = 50001;
 pub(crate) const OPERATION_TIMEOUT: u32 = 50002;

@@ -40,6 +40,9 @@ pub(super) enum Endpoint {
         subject: String,
         against: Against,
     },
+    DeleteContext {
+        context: String,
+    },
     DeleteSubject {
         subject: String,
     },
@@ -130,6 +133,7 @@ fn find(method: &str, path: &[&str], context: &str) -> Result<Option<Endpoint>, 
         ("GET", ["v1", "metadata", "id"]) => Endpoint::ClusterId,
         ("GET", ["v1", "metadata", "version"]) => Endpoint::ServerVersion,
         ("GET", ["contexts"]) => Endpoint::ListContexts,
+        ("DELETE", ["contexts", name]) => Endpoint::DeleteContext { context: context_named(name) },
         ("GET", ["schemas"]) => Endpoint::ListSchemas,
         ("GET", ["schemas", kind @ ("ids" | "guids"), id, rest @ ..]) => {
             let Some(part) = Part::of_schema(rest) else { return Ok(None) };
@@ -213,6 +217,11 @@ fn parse_schema_id(kind: &str, text: &str) -> Result<SchemaId, Error> {
         _ => parse_guid(text).map(SchemaId::Guid),
     };
     id.ok_or_else(|| Error::no_schema(text))
+}
+
+/// A path may spell the context `.test` as `test`, `.test` or `:.test:`.
+pub(super) fn context_named(name: &str) -> String {
+    format!(".{}", name.trim_matches(':').trim_start_matches('.'))
 }
 
 fn parse_scope(name: &str, context: &str) -> Result<String, Error> {

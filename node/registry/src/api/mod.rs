@@ -123,6 +123,7 @@ fn dispatch(request: Request<'_>) -> Result<Plan, Error> {
         Endpoint::CheckCompatibility { subject, against } => {
             registration::check_compatibility(request, subject, *against)
         }
+        Endpoint::DeleteContext { context } => deletion::delete_context(request, context),
         Endpoint::DeleteSubject { subject } => deletion::delete_subject(request, subject),
         Endpoint::DeleteVersion { subject, version } => {
             deletion::delete_version(request, subject, *version)

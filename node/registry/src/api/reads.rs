@@ -21,7 +21,7 @@ const ALL_CONTEXTS: &str = ":*:";
 pub(super) fn list_contexts(Request { registry, call, .. }: Request<'_>) -> Plan {
     let mut contexts = BTreeSet::new();
     contexts.insert(DEFAULT_CONTEXT);
-    contexts.extend(registry.contexts());
+    contexts.extend(registry.subjects().map(|subject| split_context(subject).0));
     Plan::current(call.page(contexts))
 }
 
@@ -238,6 +238,8 @@ fn apply_format(
         // This format is kraft's own. A broker that validates records gets all texts at once.
         (Some("imports"), _) => {
             let imports = imports_of(registry, subject, schema)?;
+            let importers = imports.iter().map(|import| json!(import.importers));
+            members.insert("importers".to_owned(), importers.collect());
             let pairs = imports.into_iter().map(|import| json!([import.name, import.text]));
             members.insert("imports".to_owned(), pairs.collect());
         }

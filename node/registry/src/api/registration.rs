@@ -17,7 +17,7 @@ use super::metadata::{reserved_field_problems, with_inherited_metadata};
 use super::parser::Parsing;
 use super::proposal::Proposal;
 use super::reads::version_json;
-use super::settings::compatibility_level;
+use super::settings::{compatibility_level, compatibility_policy};
 use super::versions::{self, Numbered, Visible};
 use super::{Plan, Request, code, plan_change};
 use crate::json::version_members;
@@ -164,9 +164,10 @@ fn incompatibilities(
     if level.allows_every_change() {
         return Ok(problems);
     }
+    let policy = compatibility_policy(request.registry, subject);
     let compare = |old: &Schema, name: &str| -> Result<Vec<String>, Error> {
         match request.parser.stored(request.registry, subject, old)? {
-            Parsing::Valid(old) => Ok(proposal.parsed.problems(level, &old, name)?),
+            Parsing::Valid(old) => Ok(proposal.parsed.problems(level, policy, &old, name)?),
             Parsing::Invalid(why) => {
                 Ok(vec![format!("{name} cannot be compared: {}", why.message)])
             }

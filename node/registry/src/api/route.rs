@@ -27,13 +27,17 @@ pub enum Route {
     DeleteVersion(String, Option<i32>),
     Config(String, Verb),
     Mode(String, Verb),
+    DeleteContext(String),
 }
 
 impl Route {
     /// Whether the request may change the registry, and so needs the permission to write.
     pub fn is_change(&self) -> bool {
         match self {
-            Route::Register(_) | Route::DeleteSubject(_) | Route::DeleteVersion(..) => true,
+            Route::Register(_)
+            | Route::DeleteSubject(_)
+            | Route::DeleteVersion(..)
+            | Route::DeleteContext(_) => true,
             Route::Config(_, verb) | Route::Mode(_, verb) => *verb != Verb::Get,
             _ => false,
         }
@@ -59,6 +63,7 @@ impl Route {
                 Against::VersionsOfLevel => Route::Check(subject, None),
                 Against::Version(version) => Route::Check(subject, Some(number_of(version))),
             },
+            Endpoint::DeleteContext { context } => Route::DeleteContext(context),
             Endpoint::DeleteSubject { subject } => Route::DeleteSubject(subject),
             Endpoint::DeleteVersion { subject, version } => {
                 Route::DeleteVersion(subject, number_of(version))

@@ -4,7 +4,7 @@
 //! model keeps each setting as the text of its JSON.
 
 use kraft_model::schemas::{Change, Registry, Settings, split_context};
-use kraft_schemas::Level;
+use kraft_schemas::{Level, Policy};
 use serde_json::{Map, Value as Json, json};
 
 use super::call::Call;
@@ -17,6 +17,9 @@ use crate::json::{mode_json, parse_mode, settings_members};
 const STORED_LEVEL: &str = "compatibilityLevel";
 /// It has this name in a `PUT`, and in the response to that.
 const REQUESTED_LEVEL: &str = "compatibility";
+const POLICY: &str = "compatibilityPolicy";
+/// The log has so much of an unknown name.
+const LOGGED_CHARACTERS: usize = 100;
 
 /// A setting that is stored as the client has sent it.
 struct Setting {
@@ -32,7 +35,7 @@ const SETTINGS: [Setting; 6] = [
     Setting { name: "defaultRuleSet", has_right_type: Json::is_object },
     Setting { name: "overrideRuleSet", has_right_type: Json::is_object },
 ];
-/// These settings are refused, and not ignored like other unknown ones. Without their effect a client
+/// These settings are refused, while other unknown ones only cause a warning. Without their effect a client
 /// would get other schemas or verdicts than it expects.
 const UNSUPPORTED: [&str; 2] = ["alias", "compatibilityGroup"];
 
@@ -42,6 +45,12 @@ pub(super) fn compatibility_level(registry: &Registry, scope: &str) -> Level {
         Some(json) => json.trim_matches('"').parse().unwrap_or_default(),
         None => Level::default(),
     }
+}
+
+pub(super) fn compatibility_policy(registry: &Registry, scope: &str) -> Policy {
+    let stored =
+        registry.settings(scope).get(POLICY).and_then(|json| json.trim_matches('"').parse().ok());
+    stored.unwrap_or_default()
 }
 
 /// Whether a boolean setting is in force for a scope.
@@ -68,8 +77,23 @@ pub(super) fn config(request: Request<'_>, scope: &str, verb: Verb) -> Result<Pl
             plan_change(registry, change(None), |_| before)
         }
         Verb::Put => {
-            let wanted = wanted_settings(body::parse_object(request.body)?)?;
+            let mut body = body::parse_object(request.body)?;
+            body.retain(|_, given| !given.is_null());
+            let wanted = wanted_settings(&body)?;
             let mut echo = settings_members(&wanted);
+            let is_known = |name: &str| {
+                name == REQUESTED_LEVEL || wanted.contains_key(name) || UNSUPPORTED.contains(&name)
+            };
+            let ignored = Vec::from_iter(body.keys().filter(|name| !is_known(name)));
+            if let Some(first) = ignored.first() {
+                let first = String::from_iter(first.chars().take(LOGGED_CHARACTERS));
+                tracing::warn!(
+                    scope,
+                    first,
+                    "the schema registry ignores settings that it does not have"
+                );
+                echo.insert("ignored".to_owned(), json!(ignored));
+            }
             let level_in_force = compatibility_level(registry, scope).name();
             let level = echo.remove(STORED_LEVEL).unwrap_or_else(|| level_in_force.into());
             echo.insert(REQUESTED_LEVEL.to_owned(), level);
@@ -89,8 +113,7 @@ fn shown_settings(Request { registry, call, .. }: Request<'_>, scope: &str) -> J
     members.into()
 }
 
-fn wanted_settings(mut body: Map<String, Json>) -> Result<Settings, Error> {
-    body.retain(|_, given| !given.is_null());
+fn wanted_settings(body: &Map<String, Json>) -> Result<Settings, Error> {
     for name in UNSUPPORTED {
         if body.get(name).is_some_and(|given| given != "") {
             let message = format!("kraft's registry does not support the setting '{name}'");
@@ -100,6 +123,15 @@ fn wanted_settings(mut body: Map<String, Json>) -> Result<Settings, Error> {
     let mut settings = Settings::new();
     if let Some(given) = body.get(REQUESTED_LEVEL) {
         settings.insert(STORED_LEVEL.to_owned(), json!(parse_level(given)?.name()).to_string());
+    }
+    if let Some(given) = body.get(POLICY) {
+        let policy = given.as_str().unwrap_or_default().parse::<Policy>().map_err(|why| {
+            Error::new(
+                code::INVALID_COMPATIBILITY_LEVEL,
+                format!("Invalid compatibility policy {given}: {why}"),
+            )
+        })?;
+        settings.insert(POLICY.to_owned(), json!(policy.name()).to_string());
     }
     for Setting { name, has_right_type } in SETTINGS {
         let Some(given) = body.get(name) else { continue };

@@ -32,6 +32,9 @@ struct WithImports {
     schema: String,
     /// Each import is a pair of its name and its text.
     imports: Vec<(String, String)>,
+    /// The [`Import::importers`] of each. A leader of an earlier release does not send them.
+    #[serde(default)]
+    importers: Vec<Vec<usize>>,
 }
 
 impl Registered {
@@ -40,11 +43,15 @@ impl Registered {
     /// # Errors
     /// No worker is available. That says nothing about the schema, and so must not be cached.
     pub(super) fn parse(workers: &Arc<Workers>, body: &[u8]) -> Result<Registered, Error> {
-        let WithImports { schema_type, schema, imports } = match serde_json::from_slice(body) {
-            Ok(response) => response,
-            Err(why) => return Ok(Registered::Unparsable(why.to_string())),
-        };
-        let imports = imports.into_iter().map(|(name, text)| Import { name, text }).collect();
+        let WithImports { schema_type, schema, imports, importers } =
+            match serde_json::from_slice(body) {
+                Ok(response) => response,
+                Err(why) => return Ok(Registered::Unparsable(why.to_string())),
+            };
+        let mut importers = importers.into_iter();
+        let import =
+            |(name, text)| Import { name, text, importers: importers.next().unwrap_or_default() };
+        let imports = imports.into_iter().map(import).collect();
         let source = Source { format: schema_type, text: schema, imports, is_stored: true };
         match Schema::parse(workers, source) {
             Ok(schema) => Ok(Registered::Parsed(schema)),

@@ -30,14 +30,11 @@ struct NamedPair {
 }
 
 impl Avro {
-    pub(crate) fn problems_reading(&self, writer: &Avro) -> Vec<Problem> {
+    pub(crate) fn problems_reading(&self, writer: &Avro) -> Result<Vec<Problem>, Problem> {
         let budget = Budget::default();
         let mut comparison = Comparison { reader: self, writer, compared: BTreeMap::new(), budget };
         let problems = comparison.types(&self.root, &writer.root);
-        match comparison.budget.check() {
-            Ok(()) => problems,
-            Err(exceeded) => vec![exceeded],
-        }
+        comparison.budget.check().map(|()| problems)
     }
 }
 

@@ -18,7 +18,7 @@ const REPEATED_NAME_BYTES: usize = 256 << 20;
 /// How the JSON shows the value of a union.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum UnionStyle {
-    /// The value stands alone. Only a record or a map that would be taken for an earlier branch is
+    /// The value stands alone. Only one that the encoder would take for another branch is
     /// wrapped in the name of its own.
     Plain,
     /// Each value is wrapped in [`BRANCH_PREFIX`] and its branch's index, so it is encoded as it was.
@@ -139,25 +139,12 @@ impl<'a> Decoder<'a> {
         let value = self.value(&branches[index])?;
         let wrapper = if self.union_style == UnionStyle::Indexed {
             format!("{BRANCH_PREFIX}{index}")
-        } else if self.is_object_of_any(&branches[..index], &value)? {
+        } else if self.avro.needs_wrapper(branches, index, &value, &mut self.budget) {
             self.copy_name(self.avro.name_of(&branches[index]))?
         } else {
             return Ok(value);
         };
         Ok(Json::Object(vec![Member::new(wrapper, value)]))
-    }
-
-    /// Whether the value is an object that the encoder would write as one of these branches.
-    fn is_object_of_any(&mut self, branches: &[Type], value: &Json) -> Result<bool, Problem> {
-        if !matches!(value, Json::Object(_)) {
-            return Ok(false);
-        }
-        let is_taken = branches.iter().any(|branch| {
-            matches!(branch.kind, Kind::Named(_) | Kind::Map(_))
-                && self.avro.can_encode(branch, value, &mut self.budget)
-        });
-        self.budget.check()?;
-        Ok(is_taken)
     }
 
     fn named(&mut self, definition: &Definition) -> Result<Json, Problem> {

@@ -79,12 +79,32 @@ impl Avro {
         Ok(payload.to_vec())
     }
 
-    /// Whether the value could be written as this type.
-    pub(super) fn can_encode(&self, schema: &Type, value: &Json, budget: &mut Budget) -> bool {
+    /// Whether the plain value of one branch would be written as something else.
+    pub(super) fn needs_wrapper(
+        &self,
+        branches: &[Type],
+        index: usize,
+        value: &Json,
+        budget: &mut Budget,
+    ) -> bool {
+        let is_plainly_meant =
+            *value == Json::Null || is_only_branch_beside_null(&branches[index], branches);
+        if is_plainly_meant && value.members().len() != 1 {
+            return false;
+        }
+        let is_own = |attempt: &Attempt<'_>| {
+            attempt.branch_index == index && std::ptr::eq(attempt.value, value)
+        };
+        let mut earlier =
+            self.attempts(branches, value).into_iter().take_while(|attempt| !is_own(attempt));
         let mut encoder = Encoder::new(self, std::mem::take(budget));
-        let is_written = encoder.value(schema, value).is_ok();
+        let is_taken = earlier.any(|attempt| {
+            let branch = &branches[attempt.branch_index];
+            (!branch.is(Primitive::Null) || *attempt.value == Json::Null)
+                && encoder.value(branch, attempt.value).is_ok()
+        });
         *budget = encoder.budget;
-        is_written
+        is_taken
     }
 
     fn wrong_type(&self, schema: &Type, value: &Json) -> Problem {
@@ -103,19 +123,22 @@ impl Avro {
     /// Lists the ways to write a value as a union, the best first.
     fn attempts<'v>(&self, branches: &[Type], value: &'v Json) -> Vec<Attempt<'v>> {
         let mut attempts = Vec::with_capacity(branches.len());
-        for preference in [Preference::First, Preference::Later, Preference::Last] {
-            for (branch_index, branch) in branches.iter().enumerate() {
-                if Preference::of(branch, value) == preference {
-                    attempts.push(Attempt { branch_index, value });
-                }
-            }
-        }
         // Avro's own JSON encoding wraps the value in the name of its branch.
         if let [wrapper] = value.members() {
             for (branch_index, branch) in branches.iter().enumerate() {
                 let name = self.name_of(branch);
-                if wrapper.name == name || wrapper.name == simple_name(name) {
+                // A full name wins over the same simple name of another branch.
+                if wrapper.name == name {
+                    attempts.insert(0, Attempt { branch_index, value: &wrapper.value });
+                } else if wrapper.name == simple_name(name) {
                     attempts.push(Attempt { branch_index, value: &wrapper.value });
+                }
+            }
+        }
+        for preference in [Preference::First, Preference::Later, Preference::Last] {
+            for (branch_index, branch) in branches.iter().enumerate() {
+                if Preference::of(branch, value) == preference {
+                    attempts.push(Attempt { branch_index, value });
                 }
             }
         }

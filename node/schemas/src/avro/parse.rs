@@ -10,7 +10,7 @@ use super::java;
 use super::types::{
     Avro, Definition, Field, Kind, Primitive, Shape, Type, namespace_of, simple_name,
 };
-use crate::import::Import;
+use crate::import::{Import, Interface, Need};
 use crate::json::{Json, Member};
 use crate::limits::{Budget, NAME_BYTES};
 use crate::problem::{Problem, wrong};
@@ -58,10 +58,18 @@ impl Avro {
         Ok(avro)
     }
 
-    pub(crate) fn needs(text: &str) -> Result<Vec<String>, Problem> {
+    pub(crate) fn interface(text: &str) -> Result<Interface, Problem> {
         let mut parser = Parser::default();
-        parser.document(text)?;
-        Ok(parser.undefined_names())
+        let root = parser.document(text)?;
+        let outermost = BTreeSet::from_iter(
+            root.branches().iter().map(|branch| branch.name(&parser.definitions)),
+        );
+        let defined = parser.definitions.iter().filter(|definition| definition.is_defined());
+        let (names, inner_names) = defined
+            .map(|definition| definition.full_name.clone())
+            .partition(|name| outermost.contains(name.as_str()));
+        let needs = parser.undefined_names().into_iter().map(Need::named).collect();
+        Ok(Interface { names, inner_names, needs })
     }
 
     /// Types that are used before their definitions can nest deeper than their JSON does, and the

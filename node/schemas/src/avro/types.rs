@@ -89,6 +89,14 @@ impl Avro {
         self.definitions[index].fields().iter().any(|field| field.name == name)
     }
 
+    pub(crate) fn has_only_strings(&self) -> bool {
+        self.root.branches().iter().all(|branch| match branch.kind {
+            Kind::Named(index) => !matches!(self.definitions[index].shape, Shape::Record { .. }),
+            Kind::Primitive(Primitive::Null | Primitive::Bytes | Primitive::String) => true,
+            _ => false,
+        })
+    }
+
     pub(super) fn name_of(&self, schema: &Type) -> &str {
         schema.name(&self.definitions)
     }
@@ -107,6 +115,14 @@ impl Avro {
 impl Type {
     pub(super) fn without_properties(kind: Kind) -> Type {
         Type { kind, properties: Vec::new() }
+    }
+
+    /// The branches of a union, or else the type itself.
+    pub(super) fn branches(&self) -> &[Type] {
+        match &self.kind {
+            Kind::Union(branches) => branches,
+            _ => std::slice::from_ref(self),
+        }
     }
 
     pub(super) fn is(&self, primitive: Primitive) -> bool {

@@ -1,26 +1,20 @@
-//! Reads the keywords of a schema. The drafts spell some of them in several ways, and each function
+//! Reads the assertions of a node. The drafts spell some of them in several ways, and each function
 //! here accepts all of these, so that the other modules need not know drafts.
 
 use std::ops::RangeInclusive;
 
 use crate::json::{Json, Member};
 
-/// The schema that allows every value. It stands in for a keyword that is absent.
-pub(super) static ANYTHING: Json = Json::Bool(true);
-/// The schema that allows no value.
-pub(super) static NOTHING: Json = Json::Bool(false);
-
-pub(super) fn allows_anything(schema: &Json) -> bool {
-    *schema == ANYTHING || *schema == Json::Object(Vec::new())
-}
+pub(super) const TYPES: [&str; 7] =
+    ["string", "number", "integer", "boolean", "object", "array", "null"];
 
 /// The members of a keyword whose value is an object. There are none if it is absent.
-pub(super) fn members<'a>(schema: &'a Json, keyword: &str) -> &'a [Member] {
+fn members<'a>(schema: &'a Json, keyword: &str) -> &'a [Member] {
     schema.get(keyword).map_or(&[], Json::members)
 }
 
 /// The items of a keyword whose value is a list. There are none if it is absent.
-pub(super) fn list<'a>(schema: &'a Json, keyword: &str) -> &'a [Json] {
+fn list<'a>(schema: &'a Json, keyword: &str) -> &'a [Json] {
     schema.get(keyword).map_or(&[], Json::items)
 }
 
@@ -93,8 +87,17 @@ pub(super) enum Side {
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
 pub(super) struct Bound {
     /// This is the minimum, or the negated maximum.
-    signed_limit: f64,
+    pub signed_limit: f64,
+    /// The same, rounded up. It has the digits of a large integer that the float loses.
+    ceiling: i128,
     is_exclusive: bool,
+}
+
+impl Bound {
+    /// The least integer that it allows, or for a maximum the negated greatest.
+    pub(super) fn least_integer(self) -> i128 {
+        self.ceiling.saturating_add((self.is_exclusive && self.signed_limit.fract() == 0.0).into())
+    }
 }
 
 impl Side {
@@ -107,14 +110,14 @@ impl Side {
         }
     }
 
-    fn exclusive_keyword(self) -> &'static str {
+    pub(super) fn exclusive_keyword(self) -> &'static str {
         match self {
             Side::Minimum => "exclusiveMinimum",
             Side::Maximum => "exclusiveMaximum",
         }
     }
 
-    fn signed(self, number: f64) -> f64 {
+    pub(super) fn signed(self, number: f64) -> f64 {
         match self {
             Side::Minimum => number,
             Side::Maximum => -number,
@@ -123,24 +126,20 @@ impl Side {
 
     /// The strictest bound that a schema has at this side.
     pub(super) fn bound(self, schema: &Json) -> Option<Bound> {
+        let bound = |keyword, is_exclusive| {
+            let signed_limit = self.signed(number(schema, keyword)?.clamp(f64::MIN, f64::MAX));
+            let integer = schema.get(keyword)?.as_number::<i128>();
+            let exact = integer.map(|integer| integer.saturating_mul(self.signed(1.0) as i128));
+            Some(Bound {
+                signed_limit,
+                ceiling: exact.unwrap_or(signed_limit.ceil() as i128),
+                is_exclusive,
+            })
+        };
         // Draft 4 has a boolean beside the plain keyword. Later drafts have a number of its own.
-        let plain = number(schema, self.keyword()).map(|limit| Bound {
-            signed_limit: self.signed(limit),
-            is_exclusive: is_true(schema, self.exclusive_keyword()),
-        });
-        let exclusive = number(schema, self.exclusive_keyword())
-            .map(|limit| Bound { signed_limit: self.signed(limit), is_exclusive: true });
+        let plain = bound(self.keyword(), is_true(schema, self.exclusive_keyword()));
+        let exclusive = bound(self.exclusive_keyword(), true);
         if plain > exclusive { plain } else { exclusive }
-    }
-
-    /// The number at which the bound is, whether or not it is allowed itself.
-    pub(super) fn limit(self, schema: &Json) -> Option<f64> {
-        Some(self.signed(self.bound(schema)?.signed_limit))
-    }
-
-    pub(super) fn excludes(self, schema: &Json, number: f64) -> bool {
-        let just_allowing = Bound { signed_limit: self.signed(number), is_exclusive: false };
-        self.bound(schema) > Some(just_allowing)
     }
 }
 
@@ -165,7 +164,7 @@ pub(super) const LENGTH: CountKeywords =
     CountKeywords { for_type: "string", min: "minLength", max: "maxLength" };
 pub(super) const ITEMS: CountKeywords =
     CountKeywords { for_type: "array", min: "minItems", max: "maxItems" };
-const PROPERTIES: CountKeywords =
+pub(super) const PROPERTIES: CountKeywords =
     CountKeywords { for_type: "object", min: "minProperties", max: "maxProperties" };
 /// These count only the items that fit `contains`.
 pub(super) const CONTAINS: CountKeywords =
@@ -181,56 +180,15 @@ impl CountKeywords {
     }
 }
 
-/// The schemas for the items of an array.
-pub(super) struct ItemSchemas<'a> {
-    /// Each of the first items of a tuple has a schema of its own.
-    pub prefix: &'a [Json],
-    pub rest: &'a Json,
-}
-
-impl<'a> ItemSchemas<'a> {
-    pub(super) fn of(schema: &'a Json) -> ItemSchemas<'a> {
-        match schema.get("items") {
-            // This is how the drafts before 2020-12 write a tuple.
-            Some(Json::Array(prefix)) => {
-                ItemSchemas { prefix, rest: schema.get("additionalItems").unwrap_or(&ANYTHING) }
-            }
-            rest => {
-                ItemSchemas { prefix: list(schema, "prefixItems"), rest: rest.unwrap_or(&ANYTHING) }
-            }
-        }
-    }
-
-    pub(super) fn at(&self, index: usize) -> &'a Json {
-        self.prefix.get(index).unwrap_or(self.rest)
-    }
-}
-
 pub(super) fn demands_unique_items(schema: &Json) -> bool {
     is_true(schema, "uniqueItems")
-}
-
-/// The schema that `properties` has for a name.
-pub(super) fn declared_property<'a>(schema: &'a Json, name: &str) -> Option<&'a Json> {
-    schema.get("properties")?.get(name)
-}
-
-/// The schema for the properties that are neither declared nor matched by a pattern.
-pub(super) fn additional_properties(schema: &Json) -> &Json {
-    schema.get("additionalProperties").unwrap_or(&ANYTHING)
 }
 
 pub(super) fn required(schema: &Json) -> impl Iterator<Item = &str> {
     list(schema, "required").iter().filter_map(Json::as_text)
 }
 
-pub(super) fn is_required(schema: &Json, property: &str) -> bool {
-    required(schema).any(|name| name == property)
-}
-
-/// What an object must fit if it has the property with a member's name. The member's value is a list
-/// of further properties that it must have, or a schema for the whole object.
-pub(super) fn dependencies(schema: &Json) -> impl Iterator<Item = &Member> {
-    let keywords = ["dependencies", "dependentRequired", "dependentSchemas"];
-    keywords.into_iter().flat_map(|keyword| members(schema, keyword))
+/// Each member names a property, and lists those that an object must then also have.
+pub(super) fn dependent_required(schema: &Json) -> impl Iterator<Item = &Member> {
+    ["dependencies", "dependentRequired"].into_iter().flat_map(|keyword| members(schema, keyword))
 }

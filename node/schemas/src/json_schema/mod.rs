@@ -1,24 +1,26 @@
-//! JSON Schema, from draft 4 to 2020-12. The keywords of all drafts count, whatever `$schema` says.
+//! JSON Schema, from draft 4 to 2020-12. Each document follows the draft in its `$schema`. Without a
+//! known one, the keywords of all drafts count.
 //!
 //! ```text
-//!   text ── parse (syntax, address) ──▶ JsonSchema ─┬─ validate        does a value fit?
-//!                                                   ├─ compatibility   does all that one allows fit another?
-//!                                                   └─ generate        random values that fit
+//!   text + imports ── link ──▶ Graph ─┬─ validator       the library `jsonschema`: does a value fit?
+//!         (syntax, address)           ├─ compatibility   does all that one allows fit another?
+//!                                     ├─ generate        random values that fit
+//!                                     └─ bundle          one document without imports
 //! ```
 //!
-//! A schema stays a tree of JSON, in which only each `$ref` is replaced by the location of its target.
-//! `keywords` reads that tree the same way for all drafts, and `patterns` runs its regular expressions.
-//! Read these two and `validate` first, because the others build on them.
-//!
-//! `format`, `unevaluatedItems`, `unevaluatedProperties` and `$dynamicRef` are not validated.
+//! Read `graph` first: each schema within a document is a node, and a `$ref` is an edge. `keywords`
+//! reads a node the same way for all drafts. `conjunction` says what several nodes demand of one value.
 
 mod address;
+mod bundle;
 mod compatibility;
+mod conjunction;
 mod generate;
+mod graph;
 mod keywords;
+mod link;
 mod parse;
-mod patterns;
 mod syntax;
-mod validate;
+mod validator;
 
 pub(crate) use parse::JsonSchema;

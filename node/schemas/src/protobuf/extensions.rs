@@ -138,12 +138,14 @@ mod tests {
 
     #[test]
     fn imports_may_share_a_number_unless_the_hidden_option_is_used() {
-        let imports = ["a", "b"].map(|name| Import {
-            name: format!("{name}.proto"),
-            text: format!(
-                "package {name}; import 'google/protobuf/descriptor.proto';
+        let imports = ["a", "b"].map(|name| {
+            Import::new(
+                format!("{name}.proto"),
+                format!(
+                    "package {name}; import 'google/protobuf/descriptor.proto';
                 extend google.protobuf.FileOptions {{ optional string owner = 5000; }}"
-            ),
+                ),
+            )
         });
         let using = |option: &str| {
             problem(&format!("import 'a.proto'; import 'b.proto'; {option}"), &imports)

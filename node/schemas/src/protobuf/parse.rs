@@ -163,7 +163,7 @@ fn read_text(name: &str, text: &str) -> Result<File, Problem> {
 
 fn link(own: File, imports: &[Import]) -> Result<FileDescriptor, Problem> {
     let mut by_name = BTreeMap::new();
-    for Import { name, text } in imports {
+    for Import { name, text, .. } in imports {
         // Clients register Google's files too, but the compiler needs its own descriptor.proto.
         if name.starts_with("google/protobuf/") && built_in::exists(name) {
             continue;

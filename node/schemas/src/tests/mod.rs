@@ -6,7 +6,7 @@ mod json_schema;
 mod protobuf;
 
 use crate::wire::{Framed, framed};
-use crate::{Format, Import, Level, Schema};
+use crate::{Format, Import, Level, Policy, Schema};
 
 fn parsed(format: Format, text: &str) -> Schema {
     Schema::parse(format, text, &[]).unwrap_or_else(|why| panic!("{text}: {why}"))
@@ -19,20 +19,24 @@ fn decoded(schema: &Schema, encoded: &[u8]) -> Result<String, String> {
         .map_err(|problem| problem.to_string())
 }
 
+fn problems(level: Level, new: &Schema, old: &Schema) -> Vec<String> {
+    level.problems(Policy::Strict, new, old, "old").expect("there is a verdict")
+}
+
 /// Each case has the old schema, the new one, and a part of the problem, which is empty if there is
 /// none. A schema takes the place of `%` in `frame`.
 fn check_changes(format: Format, frame: &str, cases: &[(&str, &str, &str)]) {
     for (old, new, expected) in cases {
         let [old_schema, new_schema] =
             [old, new].map(|part| parsed(format, &frame.replace('%', part)));
-        let found = Level::default().problems(&new_schema, &old_schema, "old").join("\n");
+        let found = problems(Level::default(), &new_schema, &old_schema).join("\n");
         assert!(
             found.contains(expected) && found.is_empty() == expected.is_empty(),
             "{old} -> {new}: {found}"
         );
         for same in [&old_schema, &new_schema] {
             assert_eq!(
-                Level::default().problems(same, &parsed(format, &same.printed()), "itself"),
+                problems(Level::default(), same, &parsed(format, &same.printed())),
                 [""; 0],
                 "{}",
                 same.printed()
@@ -52,8 +56,8 @@ fn a_level_has_its_directions_and_its_versions() {
     ] {
         let level: Level = name.parse().expect("a level");
         let found = (
-            level.problems(&wide, &narrow, "").len(),
-            level.problems(&narrow, &wide, "").len(),
+            problems(level, &wide, &narrow).len(),
+            problems(level, &narrow, &wide).len(),
             level.relevant(&[1, 2, 3]).len(),
         );
         assert_eq!(found, (widening, narrowing, versions), "{name}");
@@ -83,18 +87,17 @@ fn imports_are_named_and_used_in_each_format() {
         ),
     ];
     for (format, text, name, imported) in cases {
-        assert_eq!(Schema::needs(format, text), Ok(vec![name.to_owned()]));
+        assert_eq!(
+            Schema::interface(format, text).expect("it is valid").needs,
+            [crate::Need::named(name.to_owned())]
+        );
         assert!(
             Schema::parse(format, text, &[])
                 .err()
                 .is_some_and(|problem| problem.reason.contains(name))
         );
-        let schema = Schema::parse(
-            format,
-            text,
-            &[Import { name: name.to_owned(), text: imported.to_owned() }],
-        )
-        .expect("it is whole");
+        let schema =
+            Schema::parse(format, text, &[Import::new(name, imported)]).expect("it is whole");
         let value = r#"{"i":{"n":7}}"#;
         assert_eq!(
             decoded(&schema, &schema.encode(value, None).expect("it fits")).as_deref(),
@@ -137,12 +140,7 @@ fn what_is_too_deep_or_too_long_is_refused_with_its_limit() {
         r#"{"type": "record", "name": "L", "fields": [{"name": "next", "type": ["null", "L"]}]}"#,
     );
     let nulls = parsed(Format::Avro, r#"{"type": "array", "items": "null"}"#);
-    let circle = parsed(Format::Json, r##"{"$ref": "#"}"##);
-    let results = [
-        decoded(&list, &[2; 100_000]),
-        decoded(&nulls, &[0xfe, 0xff, 0xff, 0xff, 0x7f]),
-        circle.encode("1", None).map(|_| String::new()).map_err(|problem| problem.reason),
-    ];
+    let results = [decoded(&list, &[2; 100_000]), decoded(&nulls, &[0xfe, 0xff, 0xff, 0xff, 0x7f])];
     for result in results {
         assert!(result.as_ref().is_err_and(|why| why.contains("the limit")), "{result:?}");
     }

@@ -1,267 +1,201 @@
 //! Decides whether the reader's schema allows every value that the writer's allows.
 //!
-//! This file takes both schemas apart, by `$ref`, `allOf`, `anyOf`, `oneOf`, `enum` and lists of types,
-//! until a pair of *plain* schemas is left. `plain` compares these keyword by keyword. That is no proof
-//! by logic, so some harmless changes are refused. Some harmful ones pass, too: `oneOf` is compared like
-//! `anyOf`, although it refuses a value that fits two of its alternatives.
+//! This file splits the reader into its aspects, and the writer into cases. `plain`, `objects`,
+//! `alternatives` and `conditions` give the rule for each such `goal`, and the `solver` follows the rules.
+//! Equal parts are not compared.
 //!
-//! An object is open unless `additionalProperties` closes it, so its writer may have put anything under
-//! a name that it does not declare. That is why a reader cannot add a typed property to an open object.
+//! That is no proof by logic, so some harmless changes are refused. Some harmful ones pass, too: a `oneOf`
+//! may get an alternative that overlaps an old one, as it may in Confluent's registry.
 
+mod alternatives;
+mod conditions;
+mod goal;
+mod objects;
 mod plain;
+mod solver;
 
-use std::collections::BTreeSet;
-
-use super::keywords::{NOTHING, allows_anything, list, listed_values, types};
+use self::alternatives::Resemblances;
+use self::goal::{Aspect, Case, Goal, Mode, Pair, Rule, Tolerance};
+use super::conjunction::Conjunction;
+use super::graph::{Edge, Node};
+use super::keywords::{is_subtype, type_of};
 use super::parse::JsonSchema;
-use super::validate::Validator;
-use crate::json::{Json, Member};
-use crate::problem::{Problem, wrong};
-
-/// Copying so many bytes of a schema counts as one step.
-const BYTES_PER_STEP: usize = 256;
-
-type Verdict = Result<(), Problem>;
-
-struct Comparison<'a> {
-    /// It validates by the reader's schema, and has the budget of the comparison.
-    validator: Validator<'a>,
-    writer: &'a JsonSchema,
-    /// Whether the two schemas have changed places, as they do under `not`.
-    is_reversed: bool,
-    /// The pairs with a `$ref` that are being compared, or have fitted. If such a pair comes again
-    /// it is taken to fit, which ends the recursion of a schema that contains itself.
-    assumed: BTreeSet<Pair>,
-}
-
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-struct Pair {
-    reader: Json,
-    writer: Json,
-    /// The same `$ref` means something else in the other schema.
-    is_reversed: bool,
-}
+use super::validator::Formats;
+use crate::json::Json;
+use crate::policy::Policy;
+use crate::problem::Problem;
 
 impl JsonSchema {
-    /// This finds at most one problem.
-    pub(crate) fn problems_reading(&self, writer: &JsonSchema) -> Vec<Problem> {
-        let mut comparison = Comparison {
-            validator: Validator::new(self),
-            writer,
-            is_reversed: false,
-            assumed: BTreeSet::new(),
+    /// This finds at most one problem. An error says that there is no verdict.
+    pub(crate) fn problems_reading(
+        &self,
+        writer: &JsonSchema,
+        policy: Policy,
+    ) -> Result<Vec<Problem>, Problem> {
+        let tolerance = match policy {
+            Policy::Strict => Tolerance::Strict,
+            Policy::Lenient => Tolerance::Lenient,
         };
-        let verdict = comparison.reads(self.root(), writer.root());
-        match comparison.validator.budget.check().and(verdict) {
-            Ok(()) => Vec::new(),
-            Err(problem) => vec![problem],
-        }
+        let whole = Mode { tolerance, is_reversed: false }
+            .reads([self.root], &Case::of(writer, [writer.root]));
+        let sides = |is_reversed: bool| if is_reversed { (writer, self) } else { (self, writer) };
+        let mut resemblances = Resemblances::default();
+        let problem = solver::refute(whole, |goal| match goal {
+            Goal::Equal { reader, writer, is_reversed } => {
+                let (of_reader, of_writer) = sides(*is_reversed);
+                Ok(equal(&of_reader.graph[*reader], &of_writer.graph[*writer], *is_reversed))
+            }
+            Goal::Reads { reader: id, aspect, case, mode } => {
+                let (reader, writer) = sides(mode.is_reversed);
+                let written = Conjunction { schema: writer, ids: case.nodes.clone() };
+                let pair =
+                    Pair { reader, id: *id, node: &reader.graph[*id], case, written, mode: *mode };
+                pair.rule(aspect, &mut resemblances)
+            }
+        })?;
+        Ok(Vec::from_iter(problem))
     }
 }
 
-impl Comparison<'_> {
-    /// Checks that a part of the reader's schema allows all that a part of the writer's does.
-    fn reads(&mut self, reader: &Json, writer: &Json) -> Verdict {
-        self.validator.budget.spend((copied_bytes(reader) + copied_bytes(writer)) / BYTES_PER_STEP);
-        self.validator.budget.enter()?;
-        let verdict = if reader.has("$ref") || writer.has("$ref") {
-            self.take_apart_once(reader, writer)
-        } else {
-            self.take_apart(reader, writer)
+fn equal(reader: &Node, writer: &Node, is_reversed: bool) -> Rule {
+    if reader.assertions != writer.assertions
+        || !reader.edges.keys().eq(writer.edges.keys())
+        || !reader.edges.values().map(Vec::len).eq(writer.edges.values().map(Vec::len))
+    {
+        return Rule::Fails("they differ".to_owned());
+    }
+    let pairs = reader.edges.values().flatten().zip(writer.edges.values().flatten());
+    Rule::All(
+        pairs
+            .map(|(&reader, &writer)| Rule::Goal(Goal::Equal { reader, writer, is_reversed }))
+            .collect(),
+    )
+}
+
+impl Pair<'_> {
+    fn rule(&self, aspect: &Aspect, resemblances: &mut Resemblances) -> Result<Rule, Problem> {
+        if self.node.allows_anything() || self.written.allows_nothing() {
+            return Ok(Rule::HOLDS);
+        }
+        if *aspect == Aspect::Whole {
+            return Ok(self.whole());
+        }
+        if let Some(values) = self.written.listed_values() {
+            return self.reads_each_value(values);
+        }
+        match (self.written.types(), self.case.only_type) {
+            (Some(types), None) if types.len() != 1 => {
+                let of_type = |name| Case { only_type: Some(name), ..self.case.clone() };
+                let rules = types
+                    .into_iter()
+                    .map(|name| self.aspect(aspect.clone(), of_type(name), self.mode));
+                return Ok(Rule::All(rules.collect()));
+            }
+            // An alternative of the writer has narrowed the type, or contradicts it.
+            (Some(types), Some(only)) if !types.contains(&only) => {
+                let Some(narrow) = types.into_iter().find(|name| is_subtype(name, only)) else {
+                    return Ok(Rule::HOLDS);
+                };
+                let case = Case { only_type: Some(narrow), ..self.case.clone() };
+                return Ok(self.aspect(aspect.clone(), case, self.mode));
+            }
+            _ => {}
+        }
+        let rule = match aspect {
+            Aspect::Whole | Aspect::Plain => self.plain()?,
+            Aspect::Choice(edge) => self.choice(edge, resemblances),
+            Aspect::EachAlternative(edge) => return Ok(self.each_alternative(edge)),
+            Aspect::Condition => self.condition()?,
         };
-        self.validator.budget.leave();
-        verdict
+        Ok(self.or_for_each_case(rule, aspect))
     }
 
-    /// Checks the opposite of [`reads`](Self::reads): that the writer's part allows all that the
-    /// reader's does.
-    fn reads_reversed(&mut self, of_writer: &Json, of_reader: &Json) -> Verdict {
-        self.reverse();
-        let verdict = self.reads(of_writer, of_reader);
-        self.reverse();
-        verdict
-    }
-
-    fn reverse(&mut self) {
-        std::mem::swap(&mut self.validator.whole, &mut self.writer);
-        self.is_reversed = !self.is_reversed;
-    }
-
-    fn take_apart_once(&mut self, reader: &Json, writer: &Json) -> Verdict {
-        let pair = Pair {
-            reader: without_definitions(reader),
-            writer: without_definitions(writer),
-            is_reversed: self.is_reversed,
-        };
-        if !self.assumed.insert(pair.clone()) {
-            return Ok(());
-        }
-        let verdict = self.take_apart(reader, writer);
-        if verdict.is_err() {
-            self.assumed.remove(&pair);
-        }
-        verdict
-    }
-
-    /// The splits that lose nothing come first: each case of the writer must be read, and each part
-    /// of the reader must read it. Only then is one alternative or part chosen, which may miss a fit.
-    fn take_apart(&mut self, reader: &Json, writer: &Json) -> Verdict {
-        if allows_anything(reader) || *writer == NOTHING {
-            return Ok(());
-        }
-        if let Some(values) = listed_values(writer) {
-            return self.reads_each_value(reader, writer, values);
-        }
-        if let Some(names) = types(writer)
-            && names.len() > 1
-        {
-            for name in names {
-                self.reads(reader, &with_keyword(writer, "type", Json::text(name)))?;
+    fn whole(&self) -> Rule {
+        let mut alternatives = Vec::new();
+        for (&writer, node) in self.case.nodes.iter().zip(self.written.nodes()) {
+            if node.fingerprint == self.node.fingerprint {
+                let is_reversed = self.mode.is_reversed;
+                alternatives.push(
+                    Rule::Goal(Goal::Equal { reader: self.id, writer, is_reversed }).shortcut(),
+                );
             }
-            return Ok(());
         }
-        if let Some(parts) = parts_of(reader, self.validator.whole) {
-            for part in &parts {
-                self.reads(part, writer)?;
+        let aspect = |aspect| self.aspect(aspect, self.case.clone(), self.mode);
+        let mut parts = Vec::new();
+        let mut has_plain_keywords =
+            self.node.allows_nothing() || !self.node.assertions.members().is_empty();
+        for (edge, children) in &self.node.edges {
+            match edge {
+                Edge::Reference | Edge::AllOf => {
+                    parts.push(self.mode.reads(children.clone(), self.case))
+                }
+                Edge::AnyOf | Edge::OneOf => parts.push(aspect(Aspect::Choice(edge.clone()))),
+                Edge::If => parts.push(aspect(Aspect::Condition)),
+                Edge::Then | Edge::Else => {}
+                _ => has_plain_keywords = true,
             }
-            return Ok(());
         }
-        if let Some(alternatives) = Alternatives::of(writer) {
-            for choice in alternatives.choices {
-                self.reads(reader, &alternatives.with_only(choice))?;
-            }
-            return Ok(());
+        if has_plain_keywords {
+            parts.insert(0, aspect(Aspect::Plain));
         }
-        if let Some(alternatives) = Alternatives::of(reader) {
-            return self.one_alternative_reads(reader, &alternatives, writer);
-        }
-        match parts_of(writer, self.writer) {
-            Some(parts) => self.reads_one_of(reader, &parts),
-            None => self.compare_plain(reader, writer),
-        }
+        alternatives.push(Rule::All(parts));
+        Rule::Any(alternatives)
     }
 
     /// The writer allows only these values, so the reader can simply validate them.
-    fn reads_each_value(&mut self, reader: &Json, writer: &Json, values: &[Json]) -> Verdict {
-        // A listed value of another type than the writer's can never be written.
-        let type_keyword = writer.get("type").map(|names| Member::new("type", names.clone()));
-        let of_type = Json::Object(Vec::from_iter(type_keyword));
-        let writable =
-            Vec::from_iter(values.iter().filter(|value| self.validator.fits(&of_type, value)));
-        for value in writable {
-            if let Err(problem) = self.validator.check(reader, value) {
-                return wrong(format!("a value that may be written is refused: {problem}"));
+    fn reads_each_value(&self, mut values: Vec<&Json>) -> Result<Rule, Problem> {
+        values.retain(|value| {
+            self.case.only_type.is_none_or(|only| is_subtype(type_of(value), only))
+        });
+        let refused =
+            |problem| Rule::Fails(format!("a value that may be written is refused: {problem}"));
+        // A mere list needs no validator, whose compilation takes longer than most comparisons.
+        let mut keywords =
+            self.node.assertions.members().iter().map(|keyword| keyword.name.as_str());
+        if self.node.edges.is_empty()
+            && keywords.all(|keyword| ["const", "enum", "type"].contains(&keyword))
+            && let Some(read) = self.reader.only(self.id).listed_values()
+        {
+            let Some(lost) = values.iter().find(|value| read.binary_search(value).is_err()) else {
+                return Ok(Rule::HOLDS);
+            };
+            let read = Json::Array(read.into_iter().cloned().collect());
+            return Ok(refused(Problem::new(format!(
+                "{} is none of {}",
+                lost.brief(),
+                read.brief()
+            ))));
+        }
+        for value in values {
+            if let Err(problem) =
+                self.reader.validator_of_nodes(Formats::Ignored)?.check(self.id, value)
+            {
+                let of_writer = self.written.schema.validator_of_nodes(Formats::Ignored)?;
+                if self.case.nodes.iter().all(|node| of_writer.fits(*node, value)) {
+                    return Ok(refused(problem));
+                }
             }
         }
-        Ok(())
+        Ok(Rule::HOLDS)
     }
 
-    fn one_alternative_reads(
-        &mut self,
-        reader: &Json,
-        alternatives: &Alternatives<'_>,
-        writer: &Json,
-    ) -> Verdict {
-        self.reads(&alternatives.rest, writer)?;
-        let Err(problem) =
-            self.first_fit(alternatives.choices.iter().map(|choice| (choice, writer)))
-        else {
-            return Ok(());
-        };
-        // The writer's own alternatives may be behind a `$ref` or in an `allOf`.
-        match parts_of(writer, self.writer) {
-            Some(parts) => self.reads_one_of(reader, &parts),
-            None => Err(problem),
-        }
+    /// If the rule fails, the aspect may still read each alternative of one of the writer's choices. To
+    /// split all choices at once would multiply their cases.
+    fn or_for_each_case(&self, rule: Rule, aspect: &Aspect) -> Rule {
+        let writer = self.written.schema;
+        let nearest = self.undecided().min_by_key(|choice| {
+            let owner = &writer.graph[choice.owner];
+            (
+                owner.fingerprint != self.node.fingerprint,
+                owner.location.pointer != self.node.location.pointer,
+            )
+        });
+        let Some(choice) = nearest else { return rule };
+        let cases = writer.alternatives(&choice).iter().map(|alternative| {
+            let mut case = self.narrowed([*alternative]);
+            case.decided.insert(choice.clone());
+            self.aspect(aspect.clone(), case, self.mode)
+        });
+        Rule::Any(vec![rule.shortcut(), Rule::All(cases.collect())])
     }
-
-    /// What is written fits all parts of the writer, so it is enough to read one of them.
-    fn reads_one_of(&mut self, reader: &Json, writer_parts: &[Json]) -> Verdict {
-        self.first_fit(writer_parts.iter().map(|part| (reader, part)))
-    }
-
-    /// Tries pairs of a reader and a writer until one fits, or else returns the deepest problem.
-    fn first_fit<'j>(&mut self, pairs: impl Iterator<Item = (&'j Json, &'j Json)>) -> Verdict {
-        let mut deepest: Option<Problem> = None;
-        for (reader, writer) in pairs {
-            let Err(problem) = self.reads(reader, writer) else { return Ok(()) };
-            if deepest.as_ref().is_none_or(|known| problem.is_deeper_than(known)) {
-                deepest = Some(problem);
-            }
-        }
-        Err(deepest.unwrap_or_else(|| Problem::new("the reader has no alternative")))
-    }
-}
-
-/// A schema with `anyOf` or `oneOf`. The two are compared alike.
-struct Alternatives<'a> {
-    choices: &'a [Json],
-    /// The other keywords, which hold for every choice.
-    rest: Json,
-}
-
-impl<'a> Alternatives<'a> {
-    fn of(schema: &'a Json) -> Option<Alternatives<'a>> {
-        let keyword = ["anyOf", "oneOf"].into_iter().find(|keyword| schema.has(keyword))?;
-        Some(Alternatives {
-            choices: list(schema, keyword),
-            rest: without_keyword(schema, keyword),
-        })
-    }
-
-    /// The schema that remains when one choice is taken.
-    fn with_only(&self, choice: &Json) -> Json {
-        let mut parts = list(&self.rest, "allOf").to_vec();
-        parts.push(choice.clone());
-        with_keyword(&self.rest, "allOf", Json::Array(parts))
-    }
-}
-
-/// Splits a schema with `$ref` or `allOf` into schemas that a value must all fit. It is a part of `whole`.
-fn parts_of(schema: &Json, whole: &JsonSchema) -> Option<Vec<Json>> {
-    if let Some(target) = whole.target_of(schema) {
-        return Some(vec![target.clone(), without_keyword(schema, "$ref")]);
-    }
-    let mut parts = schema.get("allOf")?.items().to_vec();
-    parts.push(without_keyword(schema, "allOf"));
-    Some(parts)
-}
-
-/// Definitions can be large, and a `$ref` finds them in the original. So copies leave them out.
-fn copied_members(schema: &Json) -> impl Iterator<Item = &Member> {
-    schema.members().iter().filter(|member| member.name != "$defs" && member.name != "definitions")
-}
-
-fn without_definitions(schema: &Json) -> Json {
-    match schema {
-        Json::Object(_) => Json::Object(copied_members(schema).cloned().collect()),
-        _ => schema.clone(),
-    }
-}
-
-fn other_keywords(schema: &Json, keyword: &str) -> Vec<Member> {
-    copied_members(schema).filter(|member| member.name != keyword).cloned().collect()
-}
-
-fn without_keyword(schema: &Json, keyword: &str) -> Json {
-    Json::Object(other_keywords(schema, keyword))
-}
-
-fn with_keyword(schema: &Json, keyword: &str, value: Json) -> Json {
-    let mut members = other_keywords(schema, keyword);
-    members.push(Member::new(keyword, value));
-    Json::Object(members)
-}
-
-/// Roughly the bytes that a copy of a schema takes.
-fn copied_bytes(json: &Json) -> usize {
-    let content = match json {
-        Json::Text(text) => text.len(),
-        Json::Array(items) => items.iter().map(copied_bytes).sum(),
-        Json::Object(_) => {
-            copied_members(json).map(|member| member.name.len() + copied_bytes(&member.value)).sum()
-        }
-        _ => 0,
-    };
-    size_of::<Json>() + content
 }

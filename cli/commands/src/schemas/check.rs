@@ -1,0 +1,259 @@
+//! `kraft schemas check`: may a file, or each file of a directory, follow its earlier versions?
+
+use std::path::PathBuf;
+
+use kraft_admin::registry::{Compatibility, Registry, Schema, SchemaFile, shown, topic_subject};
+use kraft_output::{Failure, OutputArgs, counted, notice, visible};
+use kraft_schemas::{Format, Level, Policy};
+use serde::Serialize;
+
+use super::options::{TreeArgs, VARIABLE};
+
+#[derive(Debug, clap::Args)]
+pub(super) struct CheckArgs {
+    /// The file with the new schema, or a directory with schemas
+    #[arg(value_name = "FILE|DIR")]
+    file: PathBuf,
+    /// The subject of the file [default: orders-value for orders.avsc]
+    #[arg(long)]
+    subject: Option<String>,
+    /// Earlier versions of the file or the directory, the oldest first. No registry is asked
+    #[arg(long, value_name = "FILE|DIR", num_args = 1.., conflicts_with = "subject")]
+    against: Vec<PathBuf>,
+    /// The compatibility level: BACKWARD, FORWARD or FULL, each also with _TRANSITIVE, or NONE
+    /// [default: that of the subject, or BACKWARD]
+    #[arg(long)]
+    level: Option<Level>,
+    /// The compatibility policy for JSON Schema: STRICT, or LENIENT, with which an open object may get
+    /// properties [default: that of the subject, or STRICT]
+    #[arg(long)]
+    policy: Option<Policy>,
+    /// A subject without an earlier version is a failure, with the exit code 3
+    #[arg(long)]
+    require_subject: bool,
+    #[command(flatten)]
+    tree: TreeArgs,
+}
+
+/// What a schema is compared with.
+struct History {
+    compatibility: Compatibility,
+    is_empty: bool,
+    /// The versions that the level chooses, each with its name for a message.
+    relevant: Vec<(String, Schema)>,
+}
+
+#[derive(Serialize)]
+struct Checked {
+    compatible: bool,
+    level: &'static str,
+    policy: &'static str,
+    /// Whether it has no earlier version.
+    new: bool,
+    checked: Vec<String>,
+    problems: Vec<String>,
+}
+
+#[derive(Serialize)]
+struct CheckedFile {
+    file: String,
+    subject: String,
+    #[serde(flatten)]
+    result: Checked,
+}
+
+#[derive(Serialize)]
+struct CheckedTree {
+    compatible: bool,
+    schemas: Vec<CheckedFile>,
+}
+
+impl CheckArgs {
+    pub(super) async fn run(
+        &self,
+        registry: impl Fn() -> Result<Registry, Failure>,
+        output: OutputArgs,
+    ) -> Result<(), Failure> {
+        let advice = format!("pass --against FILE or --schema-registry URL, or set {VARIABLE}");
+        let registry = || {
+            let needed = self.against.is_empty().then(&registry);
+            needed.transpose().map_err(|failure| failure.next(&advice))
+        };
+        let is_compatible = if self.file.is_dir() {
+            let checked = self.check_tree(registry()?).await?;
+            output.answer(&checked, tree_text)?;
+            checked.compatible
+        } else {
+            let checked = self.check_file(registry).await?;
+            output.answer(&checked, file_text)?;
+            checked.compatible
+        };
+        if is_compatible { Ok(()) } else { Err(Failure::Violation) }
+    }
+
+    async fn check_file(
+        &self,
+        registry: impl Fn() -> Result<Option<Registry>, Failure>,
+    ) -> Result<Checked, Failure> {
+        let mut files = self.tree.for_single_files()?;
+        let new = files.read(&self.file)?;
+        self.warn_of_idle_policy([&new]);
+        let subject = self.subject.clone().unwrap_or_else(|| topic_subject(&self.file));
+        let history = match registry()? {
+            Some(registry) => self.history_in(&registry, &subject).await?,
+            None => {
+                let relevant = self.level.unwrap_or_default().relevant(&self.against);
+                let earlier: Vec<_> =
+                    relevant.iter().map(|path| files.read(path)).collect::<Result<_, _>>()?;
+                History { is_empty: false, ..self.history_of(earlier.iter().collect()) }
+            }
+        };
+        if history.is_empty && self.subject.is_none() && !self.require_subject {
+            return Err(Failure::new(format!("the registry has no subject '{subject}'"))
+                .next("name the subject with --subject; it may be a new one"));
+        }
+        self.compare(&new, &subject, history)
+    }
+
+    async fn check_tree(&self, registry: Option<Registry>) -> Result<CheckedTree, Failure> {
+        if self.subject.is_some() {
+            return Err(Failure::usage("--subject is for one file, and not for a directory")
+                .next("choose the subjects with --subject-names"));
+        }
+        let tree = self.tree.read(&self.file)?;
+        self.warn_of_idle_policy(tree.by_subject.values());
+        let earlier: Vec<_> =
+            self.against.iter().map(|dir| self.tree.read(dir)).collect::<Result<_, _>>()?;
+        for (subject, file) in earlier.last().into_iter().flat_map(|last| &last.by_subject) {
+            if !tree.by_subject.contains_key(subject) {
+                notice(&visible(&format!(
+                    "warning: no new file has the subject '{subject}' of '{}'",
+                    shown(file.path())
+                )));
+            }
+        }
+        let mut schemas = Vec::new();
+        for (subject, file) in &tree.by_subject {
+            let history = match &registry {
+                Some(registry) => self.history_in(registry, subject).await?,
+                None => self.history_of(
+                    earlier.iter().filter_map(|old| old.by_subject.get(subject)).collect(),
+                ),
+            };
+            let result = self.compare(file, subject, history)?;
+            schemas.push(CheckedFile {
+                file: shown(file.path()),
+                subject: subject.clone(),
+                result,
+            });
+        }
+        Ok(CheckedTree { compatible: schemas.iter().all(|file| file.result.compatible), schemas })
+    }
+
+    fn warn_of_idle_policy<'a>(&self, files: impl IntoIterator<Item = &'a SchemaFile>) {
+        if self.policy.is_some()
+            && files.into_iter().all(|file| file.schema.format() != Format::Json)
+        {
+            notice("warning: --policy has no effect, because it is only for JSON Schema");
+        }
+    }
+
+    /// The options win over the settings of a subject.
+    fn compatibility(&self, Compatibility { level, policy }: Compatibility) -> Compatibility {
+        Compatibility { level: self.level.unwrap_or(level), policy: self.policy.unwrap_or(policy) }
+    }
+
+    fn history_of(&self, earlier: Vec<&SchemaFile>) -> History {
+        let compatibility = self.compatibility(Compatibility::default());
+        let relevant = compatibility.level.relevant(&earlier).iter();
+        let relevant = relevant
+            .map(|file| (format!("'{}'", shown(file.path())), file.schema.clone()))
+            .collect();
+        History { compatibility, is_empty: earlier.is_empty(), relevant }
+    }
+
+    async fn history_in(&self, registry: &Registry, subject: &str) -> Result<History, Failure> {
+        let versions = registry.versions(subject).await?;
+        let compatibility = self.compatibility(match registry.compatibility(subject).await {
+            // A user who names the level may lack the permission to read settings.
+            Err(failure) if self.level.is_some() => {
+                notice(&visible(&format!(
+                    "warning: the settings of '{subject}' are not used: {}",
+                    failure.reason()
+                )));
+                Compatibility::default()
+            }
+            settings => settings?,
+        });
+        let mut relevant = Vec::new();
+        for version in compatibility.level.relevant(&versions) {
+            let (_, schema) = registry.schema_of(subject, Some(*version)).await?;
+            relevant.push((format!("version {version} of '{subject}'"), schema));
+        }
+        Ok(History { compatibility, is_empty: versions.is_empty(), relevant })
+    }
+
+    fn compare(
+        &self,
+        new: &SchemaFile,
+        subject: &str,
+        history: History,
+    ) -> Result<Checked, Failure> {
+        new.warn();
+        let Compatibility { level, policy } = history.compatibility;
+        let mut problems = Vec::new();
+        if history.is_empty && self.require_subject {
+            problems.push(format!(
+                "there is no subject '{subject}', and --require-subject demands one"
+            ));
+        }
+        for (name, old) in &history.relevant {
+            problems.extend(new.schema.problems(level, policy, old, name).map_err(|why| {
+                Failure::new(format!("cannot compare '{}' with {name}", shown(new.path())))
+                    .because(why)
+            })?);
+        }
+        Ok(Checked {
+            compatible: problems.is_empty(),
+            level: level.name(),
+            policy: policy.name(),
+            new: history.is_empty,
+            checked: history.relevant.into_iter().map(|(name, _)| name).collect(),
+            problems,
+        })
+    }
+}
+
+fn file_text(Checked { compatible, level, checked, problems, .. }: &Checked) -> String {
+    match (compatible, checked.is_empty()) {
+        (true, true) => format!(
+            "compatible: there is no earlier version that {level} would compare it with. If you expect one, check the subject's name"
+        ),
+        (true, false) => visible(&format!("compatible ({level}) with {}", checked.join(", "))),
+        (false, _) => problems.iter().fold(format!("not compatible ({level})"), |text, problem| {
+            format!("{text}\n  {}", visible(problem))
+        }),
+    }
+}
+
+fn tree_text(CheckedTree { schemas, .. }: &CheckedTree) -> String {
+    let mut lines = Vec::new();
+    let (mut new, mut incompatible) = (0, 0);
+    for CheckedFile { file, subject, result } in schemas {
+        if !result.compatible {
+            incompatible += 1;
+            lines.push(format!("{}: {}", visible(file), file_text(result)));
+        } else if result.new {
+            new += 1;
+            lines.push(visible(&format!(
+                "{file}: not compared, because the subject '{subject}' is new"
+            )));
+        }
+    }
+    let compatible = schemas.len() - new - incompatible;
+    lines.push(format!(
+        "{}: {compatible} compatible, {new} new, {incompatible} not compatible",
+        counted(schemas.len(), "schema")
+    ));
+    lines.join("\n")
+}
