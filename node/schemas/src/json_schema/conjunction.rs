@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use super::graph::{Edge, Node, NodeId};
+use super::graph::{Edge, Evaluated, Node, NodeId};
 use super::keywords::{self, Bound, CountKeywords, Side, TYPES, is_subtype, type_of};
 use super::parse::JsonSchema;
 use crate::json::Json;
@@ -149,15 +149,23 @@ impl<'a> Conjunction<'a> {
         let mut properties = Vec::from_iter(self.nodes().flat_map(Node::properties));
         properties.sort_by_key(|(_, id)| *id);
         let mut names = Vec::from_iter(properties.into_iter().map(|(name, _)| name));
-        let graph = &self.schema.graph;
-        for id in
-            self.ids.iter().filter(|id| graph[**id].child(&Edge::UnevaluatedProperties).is_some())
-        {
-            names.extend(graph.evaluated_by(*id).names.iter().map(String::as_str));
-        }
+        names.extend(self.spared().flat_map(|spared| &spared.names).map(String::as_str));
         let mut seen = BTreeSet::new();
         names.retain(|name| seen.insert(*name));
         names
+    }
+
+    /// The same for `patternProperties`.
+    pub(super) fn declared_patterns(&self) -> BTreeSet<&'a str> {
+        let own = self.nodes().flat_map(Node::pattern_properties).map(|(pattern, _)| pattern);
+        own.chain(self.spared().flat_map(|spared| &spared.patterns).map(String::as_str)).collect()
+    }
+
+    fn spared(&self) -> impl Iterator<Item = &'a Evaluated> {
+        let graph = &self.schema.graph;
+        let closing =
+            self.ids.iter().filter(|id| graph[**id].child(&Edge::UnevaluatedProperties).is_some());
+        closing.map(|id| graph.evaluated_by(*id))
     }
 
     /// The nodes that the property with this name must fit.

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use super::goal::{Case, Pair, Rule, Tolerance};
 use crate::json::Json;
-use crate::json_schema::graph::{Edge, Node, NodeId};
+use crate::json_schema::graph::{Edge, NodeId};
 use crate::json_schema::keywords::{dependent_required, required};
 use crate::problem::Problem;
 
@@ -27,8 +27,8 @@ impl Pair<'_> {
                 parts.push(self.property(name, read)?.within(name));
             }
         }
-        let patterns = self.written.nodes().chain([self.node]).flat_map(Node::pattern_properties);
-        for pattern in patterns.map(|(pattern, _)| Some(pattern)).chain([None]) {
+        let patterns = &reader.declared_patterns() | &self.written.declared_patterns();
+        for pattern in patterns.into_iter().map(Some).chain([None]) {
             let (read, written) =
                 (reader.of_other_properties(pattern)?, self.written.of_other_properties(pattern)?);
             let is_open = self.written.schema.all_of(written.clone()).allows_anything();
