@@ -79,10 +79,7 @@ impl Executor {
                 encode(&())
             }
             Operation::Decode(payload) => encode(&schema.decode(&payload.framed())?),
-            Operation::Editable(payload) => encode(&schema.editable(&payload.framed())?),
-            Operation::Edited { old, json } => {
-                encode(&ByteBuf::from(schema.edited(&old.framed(), &json)?))
-            }
+            Operation::Edit(payload, changes) => encode(&schema.edit(&payload.framed(), &changes)?),
             Operation::EncodeInput { text, message } => {
                 encode(&ByteBuf::from(schema.encode_input(&text, message.as_deref())?))
             }

@@ -3,7 +3,7 @@
 use std::io::{self, Read, Write};
 
 use kraft_schemas::wire::{Framed, SchemaId};
-use kraft_schemas::{Format, Import, Policy, Problem};
+use kraft_schemas::{Changes, Format, Import, Policy, Problem};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
@@ -13,7 +13,7 @@ use sha2::{Digest as _, Sha256};
 pub(crate) const COMMAND: &str = "schema-worker";
 /// A worker's first frame. Raise its number with each change of this file: on macOS a node starts the program that has
 /// replaced its own.
-pub(crate) const GREETING: &[u8] = b"kraft schema-worker 2";
+pub(crate) const GREETING: &[u8] = b"kraft schema-worker 3";
 
 /// The exit codes of a worker that ends during a step.
 pub(crate) mod exit {
@@ -86,11 +86,7 @@ pub(crate) enum Operation {
     },
     Validate(Payload),
     Decode(Payload),
-    Editable(Payload),
-    Edited {
-        old: Payload,
-        json: String,
-    },
+    Edit(Payload, Changes),
     EncodeInput {
         text: String,
         message: Option<String>,

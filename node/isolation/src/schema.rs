@@ -4,9 +4,8 @@ use std::sync::Arc;
 
 use fastrand::Rng;
 use kraft_schemas::wire::Framed;
-use kraft_schemas::{Format, Level, Policy, Problem, Replace, replaced_leaves};
+use kraft_schemas::{Changes, Edited, Format, Level, Policy};
 use serde::de::DeserializeOwned;
-use serde_bytes::ByteBuf;
 
 use crate::error::Error;
 use crate::message::{Generated, Operation, Payload, Source, Task};
@@ -90,28 +89,8 @@ impl Schema {
         self.result(Operation::Decode(Payload::of(framed)))
     }
 
-    /// Returns `bytes`, of which `framed` was made, with the values that `replace` gives. Fields of
-    /// Protobuf that the schema lacks are dropped, because `replace` cannot see them.
-    pub fn rewrite(
-        &self,
-        bytes: &[u8],
-        framed: &Framed<'_>,
-        replace: Replace<'_>,
-    ) -> Result<Vec<u8>, Error> {
-        let text: String = self.result(Operation::Editable(Payload::of(framed)))?;
-        let json = match replaced_leaves(&text, replace)? {
-            Some(replaced) => replaced,
-            None if self.format() == Format::Protobuf => text,
-            None => return Ok(bytes.to_vec()),
-        };
-        match self.result::<ByteBuf>(Operation::Edited { old: Payload::of(framed), json }) {
-            Ok(payload) => Ok([&bytes[..bytes.len() - framed.payload.len()], &payload].concat()),
-            Err(Error::Invalid(why)) => {
-                let reason = format!("its schema refuses the new value: {why}");
-                Err(Problem { path: String::new(), reason }.into())
-            }
-            Err(error) => Err(error),
-        }
+    pub fn edit(&self, framed: &Framed<'_>, changes: &Changes) -> Result<Edited, Error> {
+        self.result(Operation::Edit(Payload::of(framed), changes.clone()))
     }
 
     /// Makes a payload for the first of these schemas, each with its message of Protobuf: as many as a worker makes in a

@@ -15,10 +15,6 @@ use serde_json::value::RawValue;
 use crate::limits::DEPTH;
 use crate::problem::{Problem, wrong};
 
-/// `{"\0branch 2": VALUE}` says that a value is of the branch 2 of its Avro union. No field can have
-/// a name with this prefix.
-pub(crate) const BRANCH_PREFIX: &str = "\0branch ";
-
 /// A message quotes at most so many characters of a value.
 const BRIEF_CHARACTERS: usize = 60;
 
@@ -212,7 +208,7 @@ pub(crate) fn steps(pointer: &str) -> impl Iterator<Item = String> {
     pointer.split('/').skip(1).map(|step| step.replace("~1", "/").replace("~0", "~"))
 }
 
-fn deserialize<'a, T: Deserialize<'a>>(text: &'a str) -> Result<T, Problem> {
+pub(crate) fn deserialize<'a, T: Deserialize<'a>>(text: &'a str) -> Result<T, Problem> {
     serde_json::from_str(text).map_err(|error| Problem::new(format!("it is not JSON: {error}")))
 }
 

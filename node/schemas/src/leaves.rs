@@ -1,82 +1,150 @@
-//! Replaces the strings, numbers and booleans in JSON, chosen by the names that lead to them.
+//! The terms in which a payload of any format is edited, as masking needs it.
 //!
-//! This is how the fields of a record are masked, whatever its format: the payload is decoded to
-//! JSON, its leaves are replaced, and it is encoded again.
+//! An edit without changes lists the *leaves* of a payload. A second one changes some of them, by
+//! their positions in that list. All other leaves keep their bytes.
 
-use crate::json::{BRANCH_PREFIX, Json, Member};
-use crate::problem::Problem;
+use std::collections::BTreeMap;
+
+use fastrand::Rng;
+use serde::{Deserialize, Serialize};
+
+use crate::json::Json;
+
+/// So many random values are tried for one leaf.
+const ATTEMPTS: usize = 30;
 
 /// A value that has no parts, and is not null.
-#[derive(Clone, Copy, Debug)]
-pub enum Leaf<'a> {
-    Text(&'a str),
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Scalar {
+    Text(String),
     /// A number has the digits with which it was written.
-    Number(&'a str),
-    Bool,
+    Number(String),
+    Bool(bool),
+    /// These bytes are no text.
+    Bytes(Vec<u8>),
 }
 
-/// A function that returns the JSON to put in the place of a leaf, or `None` to keep the leaf. It gets
-/// the names of the members from the root on, without the indexes of arrays.
-pub type Replace<'a> = &'a dyn Fn(&[&str], Leaf<'_>) -> Option<String>;
-
-/// Returns the new JSON without spaces, or `text` as it is if nothing was replaced.
-pub fn replace_leaves(text: &str, replace: Replace<'_>) -> Result<String, Problem> {
-    Ok(replaced_leaves(text, replace)?.unwrap_or_else(|| text.to_owned()))
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Role {
+    Value,
+    /// It is a symbol of an enum in Avro or Protobuf.
+    Symbol,
+    /// It is the name of a member in JSON, or the key in a map. Its path is that of its object.
+    Name,
+    /// It describes the data, as the `schema` of Kafka Connect does, and is not to be changed.
+    Description,
+    /// It is a message of an unknown type. Any change empties it.
+    Foreign,
 }
 
-/// Returns the new JSON without spaces, or `None` if nothing was replaced.
-pub fn replaced_leaves(text: &str, replace: Replace<'_>) -> Result<Option<String>, Problem> {
-    let old = Json::parse(text)?;
-    let new = replaced(&old, &mut Vec::new(), replace)?;
-    if new == old && !has_repeated_name(text, &old) {
-        return Ok(None);
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Leaf {
+    /// The names from the root on, without the indexes of arrays.
+    pub path: Vec<String>,
+    pub role: Role,
+    pub value: Scalar,
+}
+
+/// A leaf gets the first preferred value that its schema allows. If there is none, it gets a random
+/// one from the seed, or else it stays.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Change {
+    pub preferred: Vec<Scalar>,
+    pub seed: Option<u64>,
+}
+
+/// The changes by the positions of their leaves.
+pub type Changes = BTreeMap<usize, Change>;
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Edited {
+    pub payload: Vec<u8>,
+    /// All leaves, with their new values.
+    pub leaves: Vec<Leaf>,
+    /// The paths of Protobuf's messages that have lost fields which their schema lacks.
+    pub dropped: Vec<Vec<String>>,
+}
+
+impl Scalar {
+    pub fn of_bytes(bytes: &[u8]) -> Scalar {
+        let is_binary = |character: char| character.is_control() && !"\t\r\n".contains(character);
+        match str::from_utf8(bytes) {
+            Ok(text) if !text.contains(is_binary) => Scalar::Text(text.to_owned()),
+            _ => Scalar::Bytes(bytes.to_vec()),
+        }
     }
-    Ok(Some(new.to_string()))
-}
 
-/// If a name comes twice, the parser drops its first value. `replace` has not seen that value, so the
-/// text that has it must not be kept.
-fn has_repeated_name(text: &str, parsed: &Json) -> bool {
-    count_quotes(text) != count_quotes(&parsed.to_string())
-}
+    /// The characters of a string or a number.
+    pub fn as_text(&self) -> Option<&str> {
+        if let Scalar::Text(text) | Scalar::Number(text) = self { Some(text) } else { None }
+    }
 
-fn count_quotes(text: &str) -> usize {
-    text.bytes().filter(|byte| *byte == b'"').count()
-}
-
-fn replaced<'a>(
-    json: &'a Json,
-    path: &mut Vec<&'a str>,
-    replace: Replace<'_>,
-) -> Result<Json, Problem> {
-    let leaf = match json {
-        Json::Null => return Ok(Json::Null),
-        Json::Bool(_) => Leaf::Bool,
-        Json::Number(digits) => Leaf::Number(digits),
-        Json::Text(text) => Leaf::Text(text),
-        Json::Array(items) => {
-            let mut new_items = Vec::with_capacity(items.len());
-            for item in items {
-                new_items.push(replaced(item, path, replace)?);
-            }
-            return Ok(Json::Array(new_items));
+    /// A boolean has no bytes.
+    pub fn as_bytes(&self) -> &[u8] {
+        match self {
+            Scalar::Bytes(bytes) => bytes,
+            _ => self.as_text().unwrap_or_default().as_bytes(),
         }
-        Json::Object(members) => {
-            let mut new_members = Vec::with_capacity(members.len());
-            let depth = path.len();
-            for Member { name, value } in members {
-                // The branch of a union is no field that a user could name.
-                if !name.starts_with(BRANCH_PREFIX) {
-                    path.push(name);
-                }
-                new_members.push(Member::new(name, replaced(value, path, replace)?));
-                path.truncate(depth);
-            }
-            return Ok(Json::Object(new_members));
+    }
+
+    pub(crate) fn of_json(json: Json) -> Option<Scalar> {
+        match json {
+            Json::Text(text) => Some(Scalar::Text(text)),
+            Json::Number(digits) => Some(Scalar::Number(digits)),
+            Json::Bool(is_true) => Some(Scalar::Bool(is_true)),
+            _ => None,
         }
-    };
-    match replace(path, leaf) {
-        Some(replacement) => Json::parse(&replacement),
-        None => Ok(json.clone()),
+    }
+
+    /// Bytes become a string with one character for each.
+    pub(crate) fn to_json(&self) -> Json {
+        match self {
+            Scalar::Text(text) => Json::text(text),
+            Scalar::Number(digits) => Json::number(digits),
+            Scalar::Bool(is_true) => Json::Bool(*is_true),
+            Scalar::Bytes(bytes) => Json::Text(bytes.iter().copied().map(char::from).collect()),
+        }
+    }
+}
+
+impl Change {
+    /// The values to try in the place of `old`, the best first.
+    pub(crate) fn candidates(
+        &self,
+        old: &Scalar,
+        generate: impl Fn(&mut Rng) -> Option<Scalar>,
+    ) -> impl Iterator<Item = Scalar> {
+        let mut random = self.seed.map(Rng::with_seed);
+        let generated = (0..ATTEMPTS).filter_map(move |_| generate(random.as_mut()?));
+        self.preferred.iter().cloned().chain(generated).filter(move |new| new != old)
+    }
+}
+
+/// Collects and changes the leaves that a walk through a binary payload meets.
+pub(crate) struct Visit<'a> {
+    changes: &'a Changes,
+    pub path: Vec<String>,
+    pub leaves: Vec<Leaf>,
+}
+
+impl<'a> Visit<'a> {
+    pub(crate) fn new(changes: &'a Changes) -> Visit<'a> {
+        Visit { changes, path: Vec::new(), leaves: Vec::new() }
+    }
+
+    /// Returns the new bytes of the next leaf, if it changes. `encode` refuses what does not fit.
+    pub(crate) fn leaf(
+        &mut self,
+        role: Role,
+        old: Scalar,
+        encode: impl Fn(&Scalar) -> Option<Vec<u8>>,
+        generate: impl Fn(&mut Rng) -> Option<Scalar>,
+    ) -> Option<Vec<u8>> {
+        let chosen = self.changes.get(&self.leaves.len()).and_then(|change| {
+            change.candidates(&old, generate).find_map(|new| Some((encode(&new)?, new)))
+        });
+        let (bytes, new) = chosen.unzip();
+        self.leaves.push(Leaf { path: self.path.clone(), role, value: new.unwrap_or(old) });
+        bytes
     }
 }

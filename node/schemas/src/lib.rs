@@ -13,7 +13,7 @@
 //! failure is a [`Problem`], which says where in the schema or the value it is.
 //!
 //! The formats share `json`, a tree that keeps the order of members and the digits of numbers, and
-//! `samples`, which makes random words and numbers. `leaves` replaces values for masking.
+//! `samples`, which makes random words and numbers. `leaves` says how payloads are edited for masking.
 //!
 //! Schemas and payloads come from users, so `limits` bounds the work for each. Nodes and commands do
 //! not rely on that, and call [`Schema`] only through the worker processes of `kraft-isolation`.
@@ -25,8 +25,10 @@ mod compatibility;
 mod import;
 mod json;
 mod json_schema;
+mod json_text;
 mod leaves;
 mod limits;
+mod plain_json;
 mod policy;
 mod problem;
 mod protobuf;
@@ -38,8 +40,9 @@ pub mod wire;
 
 pub use compatibility::Level;
 pub use import::{Import, Interface, Link, Need, collect_imports};
-pub use leaves::{Leaf, Replace, replace_leaves, replaced_leaves};
+pub use leaves::{Change, Changes, Edited, Leaf, Role, Scalar};
 pub use limits::SCHEMA_BYTES;
+pub use plain_json::edit_json;
 pub use policy::Policy;
 pub use problem::Problem;
 pub use schema::{Format, Schema};

@@ -3,11 +3,11 @@
 
 use fastrand::Rng;
 
-use crate::avro::{Avro, UnionStyle};
+use crate::avro::Avro;
 use crate::import::{Import, Interface, Need};
 use crate::json::Json;
 use crate::json_schema::JsonSchema;
-use crate::leaves::{Replace, replaced_leaves};
+use crate::leaves::{Changes, Edited};
 use crate::limits::SCHEMA_BYTES;
 use crate::policy::Policy;
 use crate::problem::{Problem, wrong};
@@ -190,52 +190,19 @@ impl Schema {
     /// is JSON, and [`validate`](Self::validate) checks that it fits.
     pub fn decode(&self, framed: &Framed<'_>) -> Result<String, Problem> {
         match &self.parsed {
-            Parsed::Avro(schema) => {
-                Ok(schema.decode(framed.payload, UnionStyle::Plain)?.to_string())
-            }
+            Parsed::Avro(schema) => Ok(schema.decode(framed.payload)?.to_string()),
             Parsed::Protobuf(schema) => schema.decode(framed),
             Parsed::Json(_) => Ok(Json::parse(payload_text(framed)?)?.to_string()),
         }
     }
 
-    /// The payload as JSON that loses nothing which the schema knows, such as the branches of Avro's unions.
-    pub fn editable(&self, framed: &Framed<'_>) -> Result<String, Problem> {
+    /// Lists the leaves of a payload, and changes some of them. A valid payload stays valid.
+    pub fn edit(&self, framed: &Framed<'_>, changes: &Changes) -> Result<Edited, Problem> {
         match &self.parsed {
-            Parsed::Json(_) => Ok(payload_text(framed)?.to_owned()),
-            Parsed::Avro(schema) => {
-                Ok(schema.decode(framed.payload, UnionStyle::Indexed)?.to_string())
-            }
-            Parsed::Protobuf(schema) => schema.decode(framed),
+            Parsed::Avro(schema) => schema.edit(framed.payload, changes),
+            Parsed::Protobuf(schema) => schema.edit(framed, changes),
+            Parsed::Json(schema) => schema.edit(payload_text(framed)?, changes),
         }
-    }
-
-    /// Turns [editable](Self::editable) JSON into a payload that takes the place of the one in `old`.
-    pub fn edited(&self, old: &Framed<'_>, json: &str) -> Result<Vec<u8>, Problem> {
-        match &self.parsed {
-            Parsed::Protobuf(schema) => schema.encode_like(json, old),
-            _ => self.encode(json, None),
-        }
-    }
-
-    /// Returns `bytes`, of which `framed` was made, with the values that `replace` gives. Fields of
-    /// Protobuf that the schema lacks are dropped, because `replace` cannot see them.
-    pub fn rewrite(
-        &self,
-        bytes: &[u8],
-        framed: &Framed<'_>,
-        replace: Replace<'_>,
-    ) -> Result<Vec<u8>, Problem> {
-        let text = self.editable(framed)?;
-        let json = match replaced_leaves(&text, replace)? {
-            Some(replaced) => replaced,
-            None if self.format() == Format::Protobuf => text,
-            None => return Ok(bytes.to_vec()),
-        };
-        let payload = self
-            .edited(framed, &json)
-            .map_err(|why| Problem::new(format!("its schema refuses the new value: {why}")))?;
-        let schema_id = &bytes[..bytes.len() - framed.payload.len()];
-        Ok([schema_id, &payload].concat())
     }
 
     /// Encodes plain JSON as the bytes that follow the schema id in a record. `message` chooses one

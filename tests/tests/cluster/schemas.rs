@@ -237,7 +237,7 @@ fn masked_fields_still_join_and_nothing_else_changes() {
             .1
             .contains("cannot mask 'emial'")
     );
-    assert!(source.local.json(&save[..7])["warnings"].to_string().contains("add --mask @user"));
+    assert!(source.local.json(&save[..7])["warnings"].to_string().contains("--mask @user"));
     source.local.run(&save);
     assert!(!String::from_utf8_lossy(&fs::read(&tar).expect("it is saved")).contains(email));
 

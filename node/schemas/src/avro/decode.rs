@@ -6,7 +6,7 @@ use kraft_varint as varint;
 
 use super::logical::Logical;
 use super::types::{Avro, Definition, Field, Kind, Primitive, Shape, Type};
-use crate::json::{BRANCH_PREFIX, Json, Member};
+use crate::json::{Json, Member};
 use crate::limits::Budget;
 use crate::problem::{Problem, wrong};
 
@@ -15,46 +15,43 @@ const TOO_SHORT: &str = "the bytes end too early";
 /// the payload, so its size does not bound them.
 const REPEATED_NAME_BYTES: usize = 256 << 20;
 
-/// How the JSON shows the value of a union.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum UnionStyle {
-    /// The value stands alone. Only one that the encoder would take for another branch is
-    /// wrapped in the name of its own.
-    Plain,
-    /// Each value is wrapped in [`BRANCH_PREFIX`] and its branch's index, so it is encoded as it was.
-    Indexed,
-}
-
-struct Decoder<'a> {
+pub(super) struct Decoder<'a> {
     avro: &'a Avro,
     /// The part of the payload that is not read yet.
-    rest: &'a [u8],
-    budget: Budget,
+    pub rest: &'a [u8],
+    pub budget: Budget,
     /// The bytes of the names that were copied from the schema into the JSON.
     name_bytes: usize,
-    union_style: UnionStyle,
 }
 
 impl Avro {
-    pub(crate) fn decode(&self, payload: &[u8], union_style: UnionStyle) -> Result<Json, Problem> {
+    pub(crate) fn decode(&self, payload: &[u8]) -> Result<Json, Problem> {
         // If the whole schema is `bytes`, serializers write them without their length.
         if self.root.is(Primitive::Bytes) {
             return Ok(bytes_json(payload, Logical::of_primitive(Primitive::Bytes, &self.root)));
         }
-        let budget = Budget::default();
-        let mut decoder = Decoder { avro: self, rest: payload, budget, name_bytes: 0, union_style };
+        let mut decoder = Decoder::new(self, payload);
         let decoded = decoder.value(&self.root);
         decoder.budget.check()?;
         let value = decoded?;
-        match decoder.rest.len() {
-            0 => Ok(value),
-            left => wrong(format!("{left} bytes follow the value")),
-        }
+        decoder.check_end()?;
+        Ok(value)
     }
 }
 
 impl<'a> Decoder<'a> {
-    fn value(&mut self, schema: &Type) -> Result<Json, Problem> {
+    pub(super) fn new(avro: &'a Avro, payload: &'a [u8]) -> Decoder<'a> {
+        Decoder { avro, rest: payload, budget: Budget::default(), name_bytes: 0 }
+    }
+
+    pub(super) fn check_end(&self) -> Result<(), Problem> {
+        match self.rest.len() {
+            0 => Ok(()),
+            left => wrong(format!("{left} bytes follow the value")),
+        }
+    }
+
+    pub(super) fn value(&mut self, schema: &Type) -> Result<Json, Problem> {
         self.budget.enter()?;
         let value = match &schema.kind {
             Kind::Primitive(primitive) => {
@@ -134,16 +131,14 @@ impl<'a> Decoder<'a> {
         Ok(Some(count.unsigned_abs()))
     }
 
+    /// Only a value that the encoder would take for another branch is wrapped in the name of its own.
     fn union(&mut self, branches: &[Type]) -> Result<Json, Problem> {
         let index = self.index_below(branches.len(), "branch")?;
         let value = self.value(&branches[index])?;
-        let wrapper = if self.union_style == UnionStyle::Indexed {
-            format!("{BRANCH_PREFIX}{index}")
-        } else if self.avro.needs_wrapper(branches, index, &value, &mut self.budget) {
-            self.copy_name(self.avro.name_of(&branches[index]))?
-        } else {
+        if !self.avro.needs_wrapper(branches, index, &value, &mut self.budget) {
             return Ok(value);
-        };
+        }
+        let wrapper = self.copy_name(self.avro.name_of(&branches[index]))?;
         Ok(Json::Object(vec![Member::new(wrapper, value)]))
     }
 
@@ -181,7 +176,7 @@ impl<'a> Decoder<'a> {
     }
 
     /// Reads the index of one of `count` branches or symbols. The error calls them by `noun`.
-    fn index_below(&mut self, count: usize, noun: &str) -> Result<usize, Problem> {
+    pub(super) fn index_below(&mut self, count: usize, noun: &str) -> Result<usize, Problem> {
         let written = self.long()?;
         match usize::try_from(written) {
             Ok(index) if index < count => Ok(index),
@@ -189,7 +184,7 @@ impl<'a> Decoder<'a> {
         }
     }
 
-    fn long(&mut self) -> Result<i64, Problem> {
+    pub(super) fn long(&mut self) -> Result<i64, Problem> {
         varint::take(&mut self.rest).ok_or_else(|| Problem::new(TOO_SHORT))
     }
 
@@ -201,7 +196,7 @@ impl<'a> Decoder<'a> {
         }
     }
 
-    fn string(&mut self) -> Result<&'a str, Problem> {
+    pub(super) fn string(&mut self) -> Result<&'a str, Problem> {
         str::from_utf8(self.bytes()?).map_err(|_| Problem::new("a string is not UTF-8"))
     }
 

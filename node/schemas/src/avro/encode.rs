@@ -9,7 +9,7 @@ use kraft_varint as varint;
 
 use super::logical::Logical;
 use super::types::{Avro, Definition, Field, Kind, Primitive, Shape, Type, simple_name};
-use crate::json::{BRANCH_PREFIX, Json, Member};
+use crate::json::{Json, Member};
 use crate::limits::Budget;
 use crate::problem::Problem;
 
@@ -66,12 +66,16 @@ struct Attempt<'a> {
 }
 
 impl Avro {
-    pub(crate) fn encode(&self, value: &Json) -> Result<Vec<u8>, Problem> {
+    pub(super) fn encode_part(&self, schema: &Type, value: &Json) -> Result<Vec<u8>, Problem> {
         let mut encoder = Encoder::new(self, Budget::default());
-        let written = encoder.value(&self.root, value);
+        let written = encoder.value(schema, value);
         encoder.budget.check()?;
-        written?;
-        let mut payload = &encoder.out[..];
+        written.map(|()| encoder.out)
+    }
+
+    pub(crate) fn encode(&self, value: &Json) -> Result<Vec<u8>, Problem> {
+        let encoded = self.encode_part(&self.root, value)?;
+        let mut payload = &encoded[..];
         // If the whole schema is `bytes`, serializers write them without their length.
         if self.root.is(Primitive::Bytes) {
             varint::take(&mut payload);
@@ -263,11 +267,6 @@ impl<'a> Encoder<'a> {
 
     /// Writes the index of the first branch that takes the value, and then the value.
     fn union(&mut self, branches: &[Type], value: &Json) -> Result<(), Rejection> {
-        if let Some(Attempt { branch_index, value }) = indexed_branch(value) {
-            let branch = branches.get(branch_index).ok_or(Rejection::WrongType)?;
-            self.count(branch_index);
-            return Ok(self.value(branch, value)?);
-        }
         let start = self.out.len();
         let mut deepest: Option<Problem> = None;
         for Attempt { branch_index, value } in self.avro.attempts(branches, value) {
@@ -323,13 +322,6 @@ impl<'a> Encoder<'a> {
         self.count(bytes.len());
         self.out.extend(bytes);
     }
-}
-
-/// Unwraps a value that was decoded with [`UnionStyle::Indexed`](super::UnionStyle::Indexed).
-fn indexed_branch(value: &Json) -> Option<Attempt<'_>> {
-    let [wrapper] = value.members() else { return None };
-    let branch_index = wrapper.name.strip_prefix(BRANCH_PREFIX)?.parse().ok()?;
-    Some(Attempt { branch_index, value: &wrapper.value })
 }
 
 fn is_only_branch_beside_null(branch: &Type, branches: &[Type]) -> bool {

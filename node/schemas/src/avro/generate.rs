@@ -20,7 +20,11 @@ struct Generator<'a> {
 
 impl Avro {
     pub(crate) fn generate(&self, random: &mut Rng) -> Result<Json, Problem> {
-        Generator { avro: self, random, budget: Budget::default() }.value(&self.root)
+        self.generate_part(&self.root, random)
+    }
+
+    pub(super) fn generate_part(&self, schema: &Type, random: &mut Rng) -> Result<Json, Problem> {
+        Generator { avro: self, random, budget: Budget::default() }.value(schema)
     }
 }
 

@@ -5,6 +5,7 @@
 //!   text ── java, parse ──▶ Avro (types) ─┬─ print, defaults   the text that a registry stores
 //!                                         ├─ compatibility     can a reader read a writer's data?
 //!                                         ├─ encode, decode    plain JSON ⇄ the binary encoding
+//!                                         ├─ edit              other values in a payload
 //!                                         └─ generate          random plain JSON
 //! ```
 //!
@@ -16,6 +17,7 @@ mod compatibility;
 mod decimal;
 mod decode;
 mod defaults;
+mod edit;
 mod encode;
 mod generate;
 mod java;
@@ -24,5 +26,4 @@ mod parse;
 mod print;
 mod types;
 
-pub(crate) use decode::UnionStyle;
 pub(crate) use types::Avro;

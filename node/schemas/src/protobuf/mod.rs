@@ -16,6 +16,7 @@
 mod built_in;
 mod checks;
 mod compatibility;
+mod edit;
 mod extensions;
 mod fields;
 mod generate;

@@ -47,18 +47,6 @@ impl Protobuf {
         }
     }
 
-    /// Encodes the same type of message as `old` is. The indexes are left out if a header has them.
-    pub(crate) fn encode_like(&self, json: &str, old: &Framed<'_>) -> Result<Vec<u8>, Problem> {
-        let mut old_indexes = old.of_header.unwrap_or(old.payload);
-        let descriptor = self.take_indexes(&mut old_indexes);
-        let encoded = self.encode(json, descriptor.as_ref().map(MessageDescriptor::full_name))?;
-        let mut payload = &encoded[..];
-        if old.of_header.is_some() {
-            self.take_indexes(&mut payload);
-        }
-        Ok(payload.to_vec())
-    }
-
     /// Finds a message of this file by its name, with or without the package. The default is the first.
     pub(super) fn find_message(&self, name: Option<&str>) -> Result<MessageDescriptor, Problem> {
         let Some(name) = name else {

@@ -2,6 +2,7 @@
 //! This file has the tests that concern all formats.
 
 mod avro;
+mod edit;
 mod json_schema;
 mod protobuf;
 
@@ -144,30 +145,4 @@ fn what_is_too_deep_or_too_long_is_refused_with_its_limit() {
     for result in results {
         assert!(result.as_ref().is_err_and(|why| why.contains("the limit")), "{result:?}");
     }
-}
-
-#[test]
-fn a_rewritten_payload_keeps_its_branches_and_loses_unknown_fields() {
-    let rewritten = |format, text: &str, payload: &[u8]| {
-        let schema = parsed(format, text);
-        let bytes = crate::wire::framed(1, payload);
-        let replace =
-            |path: &[&str], _: crate::Leaf<'_>| (path == ["a"]).then(|| "\"y\"".to_owned());
-        let framed = Framed::of(&bytes, None).expect("an id");
-        let json = schema.editable(&framed).and_then(|json| crate::replace_leaves(&json, &replace));
-        let edited = json.and_then(|json| schema.edited(&framed, &json)).expect("it fits");
-        let record = schema.rewrite(&bytes, &framed, &replace).expect("it fits");
-        assert_eq!(record, crate::wire::framed(1, &edited));
-        edited
-    };
-    let avro = r#"{"type": "record", "name": "R", "fields": [{"name": "a", "type": ["null", "string"]}, {"name": "b", "type": ["int", "long"]}]}"#;
-    assert_eq!(rewritten(Format::Avro, avro, b"\x02\x02x\x02\x0a"), b"\x02\x02y\x02\x0a");
-    assert_eq!(
-        rewritten(
-            Format::Protobuf,
-            "syntax = 'proto3'; message M { int32 b = 1; }",
-            b"\x00\x08\x05\x12\x01x"
-        ),
-        b"\x00\x08\x05"
-    );
 }

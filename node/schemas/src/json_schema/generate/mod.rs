@@ -9,7 +9,6 @@ mod formats;
 mod numbers;
 mod patterns;
 mod strings;
-#[allow(dead_code)]
 mod substitute;
 
 use std::collections::{BTreeMap, BTreeSet};

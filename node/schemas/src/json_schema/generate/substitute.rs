@@ -1,4 +1,4 @@
-//! Makes another value for one place in a record, as masking needs it.
+//! Edits a record with values that its schema allows, as masking needs it.
 
 use std::collections::BTreeSet;
 
@@ -11,19 +11,56 @@ use crate::json_schema::graph::NodeId;
 use crate::json_schema::keywords::type_of;
 use crate::json_schema::parse::JsonSchema;
 use crate::json_schema::validator::Formats;
+use crate::json_text::{JsonText, NewValues, Token};
+use crate::leaves::{Change, Changes, Edited, Role, Scalar};
 use crate::problem::Problem;
 
 impl JsonSchema {
-    /// Chooses a substitute for the string, number or boolean at a JSON Pointer: the first of `preferred` that
-    /// fits its schemas and their formats, or else a random one. `None` if no other value was found to fit.
-    pub(crate) fn substitute(
+    pub(crate) fn edit(&self, text: &str, changes: &Changes) -> Result<Edited, Problem> {
+        let json = JsonText::parse(text)?;
+        let mut values = NewValues::new();
+        if changes.is_empty() {
+            return Ok(json.edited(values));
+        }
+        let record = Json::parse(text)?;
+        for (position, change) in changes {
+            let new = self.substitute(&record, &json.tokens[*position], change, |_| true)?;
+            values.extend(new.map(|new| (*position, new)));
+        }
+        let is_valid = |values: &NewValues| self.validate_text(&json.spliced(values)).is_ok();
+        // Keywords such as `uniqueItems` and `if` tie values together. Then each change is checked with the whole record.
+        if !is_valid(&values) && self.validate_text(text).is_ok() {
+            values.clear();
+            for (position, change) in changes {
+                let keeps_valid = |new: &Scalar| {
+                    values.insert(*position, new.clone());
+                    is_valid(&values)
+                };
+                match self.substitute(&record, &json.tokens[*position], change, keeps_valid)? {
+                    Some(new) => values.insert(*position, new),
+                    None => values.remove(position),
+                };
+            }
+        }
+        Ok(json.edited(values))
+    }
+
+    /// Chooses a new value that fits the schemas of its place with their formats, and that `accepts` takes.
+    fn substitute(
         &self,
         record: &Json,
-        pointer: &str,
-        preferred: &[Json],
-        random: &mut Rng,
-    ) -> Result<Option<Json>, Problem> {
-        let mut generator = Generator::new(self, Formats::Ignored, random)?;
+        token: &Token,
+        change: &Change,
+        mut accepts: impl FnMut(&Scalar) -> bool,
+    ) -> Result<Option<Scalar>, Problem> {
+        let Token { pointer, leaf, .. } = token;
+        let mut preferred = change.preferred.iter().cloned();
+        // A name has no schema of its own, and neither has a value that a repeated name hides.
+        if leaf.role == Role::Name || record.at(pointer) != Some(&leaf.value.to_json()) {
+            return Ok(preferred.find(accepts));
+        }
+        let mut random = Rng::with_seed(change.seed.unwrap_or_default());
+        let mut generator = Generator::new(self, Formats::Ignored, &mut random)?;
         let mut old = record;
         let mut nodes = vec![self.root];
         for step in steps(pointer) {
@@ -37,15 +74,20 @@ impl JsonSchema {
                 .ok_or_else(|| Problem::new(format!("there is nothing at {pointer}")))?;
         }
         let all = generator.applying_to(nodes.clone(), old);
-        let validators = [generator.validator, self.validator_of_nodes(Formats::Checked)?];
-        let fits = |new: &Json| {
-            new != old
+        let mut validators = vec![generator.validator, self.validator_of_nodes(Formats::Checked)?];
+        // The new value need not be more valid than the old one.
+        validators.retain(|validator| nodes.iter().all(|node| validator.fits(*node, old)));
+        let mut fits = |new: &Scalar| {
+            let json = new.to_json();
+            json != *old
                 && validators
                     .iter()
-                    .all(|validator| nodes.iter().all(|node| validator.fits(*node, new)))
+                    .all(|validator| nodes.iter().all(|node| validator.fits(*node, &json)))
+                && accepts(new)
         };
-        if let Some(new) = preferred.iter().find(|new| fits(new)) {
-            return Ok(Some(new.clone()));
+        let chosen = preferred.find(&mut fits);
+        if chosen.is_some() || change.seed.is_none() {
+            return Ok(chosen);
         }
         for attempt in 0..2 * ATTEMPTS {
             // The old value's own type and alternative come first.
@@ -55,7 +97,7 @@ impl JsonSchema {
                 }
                 _ => generator.attempt(&nodes, attempt),
             };
-            if let Ok(new @ (Json::Text(_) | Json::Number(_) | Json::Bool(_))) = new
+            if let Some(new) = new.ok().and_then(Scalar::of_json)
                 && fits(&new)
             {
                 return Ok(Some(new));
