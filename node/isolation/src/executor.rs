@@ -68,6 +68,8 @@ impl Executor {
             Operation::Warnings => encode(&schema.warnings()),
             Operation::HasOnlyStrings => encode(&schema.has_only_strings()),
             Operation::Normalized => encode(&schema.normalized()?),
+            Operation::Identity => encode(&schema.identity()),
+            Operation::NormalizedIdentity => encode(&schema.normalized_identity()?),
             Operation::Serialized => encode(&schema.serialized()),
             Operation::HasField(name) => encode(&schema.has_field(&name)),
             Operation::Problems { level, policy, old, name } => {

@@ -13,7 +13,7 @@ use sha2::{Digest as _, Sha256};
 pub(crate) const COMMAND: &str = "schema-worker";
 /// A worker's first frame. Raise its number with each change of this file: on macOS a node starts the program that has
 /// replaced its own.
-pub(crate) const GREETING: &[u8] = b"kraft schema-worker 3";
+pub(crate) const GREETING: &[u8] = b"kraft schema-worker 2";
 
 /// The exit codes of a worker that ends during a step.
 pub(crate) mod exit {
@@ -76,6 +76,8 @@ pub(crate) enum Operation {
     Warnings,
     HasOnlyStrings,
     Normalized,
+    Identity,
+    NormalizedIdentity,
     Serialized,
     HasField(String),
     Problems {

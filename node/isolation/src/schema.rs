@@ -59,6 +59,14 @@ impl Schema {
         self.result(Operation::Normalized)
     }
 
+    pub fn identity(&self) -> Result<String, Error> {
+        self.result(Operation::Identity)
+    }
+
+    pub fn normalized_identity(&self) -> Result<String, Error> {
+        self.result(Operation::NormalizedIdentity)
+    }
+
     pub fn serialized(&self) -> Result<String, Error> {
         self.result(Operation::Serialized)
     }

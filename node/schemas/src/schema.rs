@@ -141,6 +141,22 @@ impl Schema {
         })
     }
 
+    /// A text that is equal for the spellings in which clients send one schema. It is only compared.
+    pub fn identity(&self) -> String {
+        match &self.parsed {
+            Parsed::Protobuf(schema) => schema.identity(),
+            _ => self.inlined(),
+        }
+    }
+
+    /// The [identity](Self::identity) of the [normalised](Self::normalized) schema.
+    pub fn normalized_identity(&self) -> Result<String, Problem> {
+        match &self.parsed {
+            Parsed::Protobuf(schema) => Ok(schema.normalized_identity()),
+            _ => self.normalized(),
+        }
+    }
+
     /// Protobuf's `FileDescriptorProto` in Base64, or else the printed text.
     pub fn serialized(&self) -> String {
         match &self.parsed {
@@ -162,7 +178,8 @@ impl Schema {
     pub fn validate(&self, framed: &Framed<'_>) -> Result<(), Problem> {
         match &self.parsed {
             Parsed::Json(schema) => schema.validate_text(payload_text(framed)?),
-            _ => self.decode(framed).map(drop),
+            Parsed::Protobuf(schema) => schema.validate(framed),
+            Parsed::Avro(_) => self.decode(framed).map(drop),
         }
     }
 

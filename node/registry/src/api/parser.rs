@@ -21,7 +21,7 @@ const KEPT_BYTES: usize = 64 << 20;
 #[derive(Clone, Default)]
 pub struct Parser {
     workers: Arc<Workers>,
-    inlined: Arc<Mutex<InlinedTexts>>,
+    kept: Arc<Mutex<KeptTexts>>,
     /// The request holds the other end while somebody waits for it.
     request: Option<Weak<()>>,
 }
@@ -42,15 +42,31 @@ impl Parsing {
     }
 }
 
+/// The texts by which two spellings of a schema are found to be the same.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) enum Identity {
+    Plain,
+    Normalized,
+}
+
+impl Identity {
+    pub(super) fn of(self, parsed: &Parsed) -> Result<String, WorkError> {
+        match self {
+            Identity::Plain => parsed.identity(),
+            Identity::Normalized => parsed.normalized_identity(),
+        }
+    }
+}
+
 /// The texts that workers have printed for stored schemas. Another registry may have stored a text in
 /// any form, and each look-up compares with all versions of its subject.
 #[derive(Default)]
-struct InlinedTexts {
-    by_address: HashMap<usize, InlinedText>,
+struct KeptTexts {
+    by_address: HashMap<(usize, Identity), KeptText>,
     bytes: usize,
 }
 
-struct InlinedText {
+struct KeptText {
     /// While the entry holds the schema, no other one can get its address.
     _schema: Arc<Schema>,
     text: Arc<str>,
@@ -111,56 +127,57 @@ impl Parser {
 
     /// Prints a stored schema. Returns `None` if the schema is at fault, because one bad version must
     /// not close its subject.
-    pub(super) fn print_stored(
+    fn print_stored(
         &self,
         registry: &Registry,
         subject: &str,
         schema: &Schema,
-        print: fn(&Parsed) -> Result<String, WorkError>,
+        identity: Identity,
     ) -> Result<Option<String>, Error> {
         let parsed = self.stored(registry, subject, schema).and_then(Parsing::into_result);
-        match parsed.and_then(|parsed| print(&parsed).map_err(Error::from)) {
+        match parsed.and_then(|parsed| identity.of(&parsed).map_err(Error::from)) {
             Ok(text) => Ok(Some(text)),
             Err(error) if error.is_of_server() => Err(error),
             Err(_) => Ok(None),
         }
     }
 
-    /// Prints a stored schema, for Avro with its references inlined. The text of a schema that cannot
+    /// Prints the identity of a stored schema, and keeps it. The text of a schema that cannot
     /// be parsed is empty, and so equals no other.
-    pub(super) fn inlined(
+    pub(super) fn identity(
         &self,
         registry: &Registry,
         subject: &str,
         schema: &Arc<Schema>,
+        identity: Identity,
     ) -> Result<Arc<str>, Error> {
-        if let Some(text) = self.inlined_texts().get(schema) {
+        if let Some(text) = self.kept_texts().get(schema, identity) {
             return Ok(text);
         }
-        let printed = self.print_stored(registry, subject, schema, Parsed::inlined)?;
+        let printed = self.print_stored(registry, subject, schema, identity)?;
         let text: Arc<str> = printed.unwrap_or_default().into();
-        self.inlined_texts().insert(schema, Arc::clone(&text));
+        self.kept_texts().insert(schema, identity, Arc::clone(&text));
         Ok(text)
     }
 
-    fn inlined_texts(&self) -> MutexGuard<'_, InlinedTexts> {
-        self.inlined.lock().unwrap_or_else(PoisonError::into_inner)
+    fn kept_texts(&self) -> MutexGuard<'_, KeptTexts> {
+        self.kept.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl InlinedTexts {
-    fn get(&self, schema: &Arc<Schema>) -> Option<Arc<str>> {
-        let kept = self.by_address.get(&Arc::as_ptr(schema).addr())?;
+impl KeptTexts {
+    fn get(&self, schema: &Arc<Schema>, identity: Identity) -> Option<Arc<str>> {
+        let kept = self.by_address.get(&(Arc::as_ptr(schema).addr(), identity))?;
         Some(Arc::clone(&kept.text))
     }
 
-    fn insert(&mut self, schema: &Arc<Schema>, text: Arc<str>) {
+    fn insert(&mut self, schema: &Arc<Schema>, identity: Identity, text: Arc<str>) {
         if self.bytes > KEPT_BYTES {
-            *self = InlinedTexts::default();
+            *self = KeptTexts::default();
         }
         self.bytes += text.len() + schema.text.len();
-        let kept = InlinedText { _schema: Arc::clone(schema), text };
-        self.by_address.insert(Arc::as_ptr(schema).addr(), kept);
+        let kept = KeptText { _schema: Arc::clone(schema), text };
+        self.by_address.insert((Arc::as_ptr(schema).addr(), identity), kept);
     }
 }
 

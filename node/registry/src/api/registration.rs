@@ -5,7 +5,6 @@
 //! the model on which *basis* it was judged, and is planned again if that has changed (R4). The basis
 //! is the subject's live versions, its settings and its mode, and the schemas that the new one refers to.
 
-use kraft_isolation::Schema as Parsed;
 use kraft_model::schemas::{Change, Outcome, Registration, Schema, Version};
 use kraft_schemas::{Format, Level};
 use serde_json::{Value as Json, json};
@@ -14,7 +13,7 @@ use super::body::{self, SchemaBody};
 use super::endpoint::{Against, WhichVersion};
 use super::error::Error;
 use super::metadata::{reserved_field_problems, with_inherited_metadata};
-use super::parser::Parsing;
+use super::parser::{Identity, Parsing};
 use super::proposal::Proposal;
 use super::reads::version_json;
 use super::settings::{compatibility_level, compatibility_policy};
@@ -116,13 +115,13 @@ pub(super) fn look_up(request: Request<'_>, subject: &str) -> Result<Plan, Error
     candidates.sort_by_key(|Numbered { version, .. }| {
         (!version.is_deleted, has_same_metadata(as_sent, &version.schema))
     });
-    let found = match find_same(request, subject, &proposal, &candidates)? {
-        Some(same) => same,
-        None => {
-            find_same_normalized(request, subject, &proposal, &candidates)?.ok_or_else(not_found)?
-        }
-    };
-    respond_with_existing(request, subject, &proposal, found)
+    let mut found = find_same(request, subject, &proposal, &candidates)?;
+    // Clients print the fields of Protobuf in another order, and Karapace stores JSON sorted. Avro is
+    // compared so only on request.
+    if found.is_none() && (proposal.is_normalized || proposal.parsed.format() != Format::Avro) {
+        found = find_by_identity(request, subject, &proposal, &candidates, Identity::Normalized)?;
+    }
+    respond_with_existing(request, subject, &proposal, found.ok_or_else(not_found)?)
 }
 
 pub(super) fn check_compatibility(
@@ -190,58 +189,65 @@ fn incompatibilities(
     Ok(problems)
 }
 
-/// Finds the last candidate that is the proposed schema. Another registry may have stored it in another
-/// spelling, and an Avro proposal without references may have a candidate's references inlined.
+/// Finds the last candidate with the proposed text, or else with the same schema in another spelling.
+/// The text comes first, because a subject can have several spellings, each with its own id.
 fn find_same<'a>(
-    Request { registry, parser, .. }: Request<'_>,
+    request: Request<'_>,
     subject: &str,
     proposal: &Proposal,
     candidates: &[Numbered<'a>],
 ) -> Result<Option<Numbered<'a>>, Error> {
     let new = &proposal.schema;
-    let may_have_inlined = new.references.is_empty() && proposal.parsed.format() == Format::Avro;
-    // A worker prints this, so it is asked only when a candidate needs it.
-    let mut new_inlined = None;
-    for candidate in candidates.iter().rev() {
-        let old = &candidate.version.schema;
-        if old.format != new.format {
-            continue;
+    let identities: &[Identity] = match proposal.parsed.format() {
+        _ if !proposal.is_normalized => &[Identity::Plain],
+        Format::Protobuf => &[Identity::Plain, Identity::Normalized],
+        _ => &[],
+    };
+    // Being live and having the same metadata count more than the spelling.
+    let rank = |version: &Version| (version.is_deleted, has_same_metadata(new, &version.schema));
+    for peers in candidates.chunk_by(|one, next| rank(one.version) == rank(next.version)).rev() {
+        let with_same_text = peers.iter().rfind(|candidate| {
+            let old = &candidate.version.schema;
+            old.format == new.format && old.references == new.references && old.text == new.text
+        });
+        if let Some(same) = with_same_text {
+            return Ok(Some(*same));
         }
-        let has_same_references = old.references == new.references;
-        if has_same_references && old.text == new.text {
-            return Ok(Some(*candidate));
-        }
-        if (has_same_references || may_have_inlined) && !proposal.is_normalized {
-            if new_inlined.is_none() {
-                new_inlined = Some(proposal.parsed.inlined()?);
-            }
-            let old_inlined = parser.inlined(registry, subject, old)?;
-            if new_inlined.as_deref() == Some(&*old_inlined) {
-                return Ok(Some(*candidate));
+        for identity in identities {
+            if let Some(same) = find_by_identity(request, subject, proposal, peers, *identity)? {
+                return Ok(Some(same));
             }
         }
     }
     Ok(None)
 }
 
-/// Finds the last candidate with the same normalised text. A file of Protobuf and its descriptor differ
-/// until they are normalised, and Karapace stores JSON sorted. Avro is compared so only on request.
-fn find_same_normalized<'a>(
+/// Finds the last candidate with the proposal's identity. An Avro proposal without references may
+/// have a candidate's references inlined.
+fn find_by_identity<'a>(
     Request { registry, parser, .. }: Request<'_>,
     subject: &str,
     proposal: &Proposal,
     candidates: &[Numbered<'a>],
+    identity: Identity,
 ) -> Result<Option<Numbered<'a>>, Error> {
-    if proposal.parsed.format() == Format::Avro && !proposal.is_normalized {
-        return Ok(None);
-    }
-    let normalized = proposal.parsed.normalized()?;
+    let new = &proposal.schema;
+    let may_have_inlined = new.references.is_empty() && proposal.parsed.format() == Format::Avro;
+    // A worker prints this, so it is asked only when a candidate needs it.
+    let mut wanted = None;
     for candidate in candidates.iter().rev() {
         let old = &candidate.version.schema;
-        if has_same_references_in_any_order(&proposal.schema, old)
-            && let Some(text) = parser.print_stored(registry, subject, old, Parsed::normalized)?
-            && text == normalized
-        {
+        let references_fit = match identity {
+            Identity::Plain => old.references == new.references || may_have_inlined,
+            Identity::Normalized => has_same_references_in_any_order(new, old),
+        };
+        if old.format != new.format || !references_fit {
+            continue;
+        }
+        if wanted.is_none() {
+            wanted = Some(identity.of(&proposal.parsed)?);
+        }
+        if wanted.as_deref() == Some(&*parser.identity(registry, subject, old, identity)?) {
             return Ok(Some(*candidate));
         }
     }

@@ -39,6 +39,7 @@ impl Story {
             body: Bytes::from(body.to_string()),
         };
         match plan_with(&self.registry, &request, &self.parser) {
+            Plan::Current(ApiResponse { status: 204, .. }) => Json::Null,
             Plan::Lasting(response) | Plan::Current(response) => {
                 serde_json::from_slice(&response.body).expect("JSON")
             }
@@ -312,4 +313,57 @@ fn bad_input_gets_confluents_code() {
         assert_eq!(story.call(request, body)["error_code"], code, "{request}");
     }
     assert!(story.log.is_empty());
+}
+
+#[test]
+fn protobuf_has_one_id_in_all_spellings_with_the_same_indexes() {
+    let map = "map<string, int64> items = 1;";
+    let list = "repeated .Cart.ItemsEntry items = 1;
+        message ItemsEntry { option map_entry = true; string key = 1; int64 value = 2; }";
+    let mut story = Story::default();
+    let mut id = |path: &str, items: &str, rest: &str| {
+        let text = format!("syntax = 'proto3'; message Cart {{ {items} {rest} }}");
+        story.register(path, json!({"schemaType": "PROTOBUF", "schema": text})).map(|(id, _)| id)
+    };
+    assert_eq!(id("a/versions", map, ""), Ok(1));
+    for path in ["a", "a?normalize=true", "a/versions", "a/versions?normalize=true"] {
+        assert_eq!(id(path, list, ""), Ok(1), "{path}");
+    }
+    let one = "message A {}";
+    assert_eq!([id("b/versions", map, one), id("b", list, one)], [Ok(2), Ok(2)]);
+    // With its own id, every client can read the records of `A`. Then each spelling finds its own.
+    assert_eq!(id("b/versions", list, one), Ok(3));
+    for path in ["b", "b?normalize=true"] {
+        assert_eq!([id(path, map, one), id(path, list, one)], [Ok(2), Ok(3)], "{path}");
+    }
+    let two = "message A {} message B {}";
+    assert_eq!([id("c/versions", map, two), id("c", list, two)], [Ok(4), Err(40403)]);
+}
+
+#[test]
+fn a_lenient_policy_is_stored_and_an_unknown_setting_is_named() {
+    let mut story = Story::default();
+    let with = |properties: Json| json!({"schemaType": "JSON", "schema": json!({"properties": properties}).to_string()});
+    let second = with(json!({"added": {"type": "string"}}));
+    assert_eq!(story.register("a/versions", with(json!({}))), Ok((1, 1)));
+    assert_eq!(story.register("a/versions", second.clone()), Err(409));
+    assert_eq!(
+        story.call("PUT /config", json!({"compatibilityPolicy": "lax"}))["error_code"],
+        42203
+    );
+    let echo =
+        story.call("PUT /config", json!({"compatibilityPolicy": "lenient", "normalise": true}));
+    assert_eq!(echo["ignored"], json!(["normalise"]));
+    assert_eq!(story.compacted().register("a/versions", second), Ok((2, 2)));
+}
+
+#[test]
+fn a_context_can_be_deleted_when_it_has_no_subjects() {
+    let mut story = Story::default();
+    assert_eq!(story.avro(":.old:a", ADDRESS), Ok((1, 1)));
+    story.ask("DELETE /subjects/:.old:a");
+    assert_eq!(story.ask("DELETE /contexts/.old")["error_code"], 42211);
+    story.ask("DELETE /subjects/:.old:a?permanent=true");
+    assert_eq!(story.ask("DELETE /contexts/:.old:"), Json::Null);
+    assert_eq!(story.ask("GET /contexts"), json!(["."]));
 }

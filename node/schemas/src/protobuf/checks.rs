@@ -5,7 +5,7 @@
 
 use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
 use prost_reflect::prost_types::{DescriptorProto, FileDescriptorProto};
-use prost_reflect::{DynamicMessage, FileDescriptor, ReflectMessage, Value};
+use prost_reflect::{DescriptorPool, DynamicMessage, FileDescriptor, ReflectMessage, Value};
 
 use super::fields::items_of;
 use super::origin::Origin;
@@ -177,15 +177,32 @@ fn check_message(
     {
         return wrong(format!("{} is no valid entry of a map", message.name()));
     }
-    if scope.trim_start_matches('.') == "google.protobuf" && name.ends_with("Options") {
-        return wrong(
-            "it defines a type of google/protobuf/descriptor.proto; import that file, which needs no reference",
-        );
+    if name.ends_with("Options") && contradicts_google(&name, message) {
+        return wrong(format!(
+            "a field of {name} has another type than in google/protobuf/descriptor.proto"
+        ));
     }
     for nested in &message.nested_type {
         check_message(nested, &name, Position::Nested)?;
     }
     Ok(())
+}
+
+/// The library writes options by the file's own definition, and reads them by Google's.
+fn contradicts_google(full_name: &str, message: &DescriptorProto) -> bool {
+    let Some(original) = DescriptorPool::global().get_message_by_name(full_name) else {
+        return false;
+    };
+    message.field.iter().any(|field| {
+        let Some(original) = original.get_field(field.number().unsigned_abs()) else {
+            return false;
+        };
+        let original = original.field_descriptor_proto();
+        match field.type_name {
+            Some(_) => original.type_name.is_none(),
+            None => original.r#type != field.r#type,
+        }
+    })
 }
 
 fn claims_to_be_entry(message: &DescriptorProto) -> bool {

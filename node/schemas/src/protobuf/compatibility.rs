@@ -5,10 +5,9 @@
 
 use std::collections::BTreeSet;
 
-use prost_reflect::{
-    Cardinality, FieldDescriptor, Kind, MessageDescriptor, OneofDescriptor, Syntax,
-};
+use prost_reflect::{Cardinality, FieldDescriptor, Kind, MessageDescriptor, OneofDescriptor};
 
+use super::disguise::is_proto3;
 use super::fields::{MapKinds, declared_oneof, value_kind};
 use super::parse::Protobuf;
 use crate::problem::{Problem, wrong};
@@ -117,6 +116,12 @@ fn check_read_oneof(oneof: &OneofDescriptor, writer: &MessageDescriptor) -> Resu
         let names = moved_in.join(" and ");
         return wrong(format!("{names} can be written together with other fields of this oneof"));
     }
+    for pair in written.windows(2) {
+        if declared_oneof(&pair[0]) != declared_oneof(&pair[1]) {
+            let (one, other) = (pair[0].name(), pair[1].name());
+            return wrong(format!("{one} and {other} are written in two oneofs, and read in one"));
+        }
+    }
     Ok(())
 }
 
@@ -174,7 +179,7 @@ fn encoding(kind: &Kind) -> String {
 
 /// The label that a field has in its text, if it has one.
 fn explicit_label(field: &FieldDescriptor) -> Option<&'static str> {
-    let is_proto2 = field.parent_file().syntax() == Syntax::Proto2;
+    let is_proto2 = !is_proto3(&field.parent_file());
     match field.cardinality() {
         Cardinality::Repeated => Some("repeated"),
         Cardinality::Required => Some("required"),

@@ -5,13 +5,13 @@
 
 use fastrand::Rng;
 use kraft_varint::put_unsigned;
-use prost_reflect::prost::encoding::{
-    DecodeContext, WireType, decode_key, decode_varint, key_len, skip_field,
-};
+use prost_reflect::prost::encoding::{DecodeContext, WireType, decode_varint, skip_field};
 use prost_reflect::prost_types::Timestamp;
 use prost_reflect::{Kind, MessageDescriptor};
 
+use super::disguise::written_name;
 use super::parse::Protobuf;
+use super::slots::{Occurrence, Shape, Slot, message_at, occurrences};
 use crate::leaves::{Changes, Edited, Role, Scalar, Visit};
 use crate::limits::Budget;
 use crate::problem::{Problem, wrong};
@@ -21,15 +21,6 @@ struct Editor<'a> {
     visit: Visit<'a>,
     dropped: Vec<Vec<String>>,
     budget: Budget,
-}
-
-/// One field as it is written.
-struct WireField<'a> {
-    number: u32,
-    wire_type: WireType,
-    whole: &'a [u8],
-    /// The content lacks the tag, the length, and the end of a group.
-    content: &'a [u8],
 }
 
 impl Protobuf {
@@ -50,23 +41,15 @@ impl Protobuf {
 }
 
 impl Editor<'_> {
-    fn message(
-        &mut self,
-        message: &MessageDescriptor,
-        mut bytes: &[u8],
-    ) -> Result<Vec<u8>, Problem> {
+    fn message(&mut self, message: &MessageDescriptor, bytes: &[u8]) -> Result<Vec<u8>, Problem> {
         self.budget.enter()?;
-        let mut fields = Vec::new();
-        while !bytes.is_empty() {
-            fields.push(WireField::take(&mut bytes)?);
-        }
+        let mut fields = occurrences(bytes).map_err(Problem::new)?;
         let written_count = fields.len();
         // A scalar with its default value is not written, but it is a leaf all the same.
         for declared in message.fields() {
-            let is_implicit =
-                !(declared.supports_presence() || declared.is_list() || declared.is_map());
+            let is_implicit = Slot::of_field(&declared).shape == Shape::Implicit;
             if is_implicit && fields.iter().all(|field| field.number != declared.number()) {
-                fields.push(WireField::absent(declared.number(), declared.kind().wire_type()));
+                fields.push(Occurrence::absent(declared.number(), declared.kind().wire_type()));
             }
         }
         let first = fields[..written_count].iter().rfind(|field| field.number == 1);
@@ -101,20 +84,17 @@ impl Editor<'_> {
         parent: &MessageDescriptor,
         label: &str,
         kind: &Kind,
-        field: &WireField<'_>,
+        field: &Occurrence<'_>,
     ) -> Result<Vec<u8>, Problem> {
         let mut content = field.content;
         Ok(match (parent.full_name().strip_prefix("google.protobuf."), field.number, kind) {
             (_, _, Kind::Message(inner)) => self.message(inner, content)?,
             (_, 1, _) if parent.is_map_entry() => self.scalar(Role::Name, kind, content),
             (Some("Any"), 1, _) => self.scalar(Role::Description, kind, content),
-            (Some("Any"), ..) if !content.is_empty() => {
-                let name = label.rsplit('/').next().unwrap_or_default();
-                match parent.parent_pool().get_message_by_name(name) {
-                    Some(inner) => self.message(&inner, content)?,
-                    None => self.foreign(content),
-                }
-            }
+            (Some("Any"), ..) if !content.is_empty() => match message_at(label, parent) {
+                Some(inner) => self.message(&inner, content)?,
+                None => self.foreign(content),
+            },
             (Some("Timestamp"), 1, _) => self.seconds(content),
             // The fraction of a second stays, and so does a null.
             (Some("Timestamp"), ..) | (Some("Value"), 1, _) => content.to_vec(),
@@ -135,7 +115,7 @@ impl Editor<'_> {
         let old = read(kind, content).unwrap_or_else(|| Scalar::Bytes(content.to_vec()));
         let generate = |random: &mut Rng| match kind {
             Kind::Enum(symbols) => {
-                Some(Scalar::Text(random.choice(symbols.values())?.name().to_owned()))
+                Some(Scalar::Text(written_name(random.choice(symbols.values())?.name()).to_owned()))
             }
             _ => Some(Scalar::Number(random.i32(0..).to_string())),
         };
@@ -161,27 +141,15 @@ impl Editor<'_> {
     }
 }
 
-impl<'a> WireField<'a> {
-    fn take(rest: &mut &'a [u8]) -> Result<WireField<'a>, Problem> {
-        let before = *rest;
-        let (number, wire_type) = decode_key(rest).map_err(Problem::new)?;
-        let mut content = take_value(wire_type, number, rest)?;
-        match wire_type {
-            WireType::LengthDelimited => _ = decode_varint(&mut content),
-            WireType::StartGroup => content = &content[..content.len() - key_len(number)],
-            _ => {}
-        }
-        Ok(WireField { number, wire_type, whole: taken(before, rest), content })
-    }
-
-    fn absent(number: u32, wire_type: WireType) -> WireField<'a> {
+impl<'a> Occurrence<'a> {
+    fn absent(number: u32, wire_type: WireType) -> Occurrence<'a> {
         let content: &[u8] = match wire_type {
             WireType::Varint => &[0],
             WireType::ThirtyTwoBit => &[0; 4],
             WireType::SixtyFourBit => &[0; 8],
             _ => &[],
         };
-        WireField { number, wire_type, whole: &[], content }
+        Occurrence { number, wire_type, whole: &[], content }
     }
 
     /// Finds its name and its type. As in Java, a field that is written as another type is unknown.
@@ -242,7 +210,7 @@ fn read(kind: &Kind, content: &[u8]) -> Option<Scalar> {
         _ => return Some(Scalar::of_bytes(content)),
     };
     if let Some(symbol) = kind.as_enum().and_then(|symbols| symbols.get_value(bits as i32)) {
-        return Some(Scalar::Text(symbol.name().to_owned()));
+        return Some(Scalar::Text(written_name(symbol.name()).to_owned()));
     }
     Some(Scalar::Number(match kind {
         Kind::Bool => return Some(Scalar::Bool(bits != 0)),
@@ -262,7 +230,9 @@ fn written(kind: &Kind, value: &Scalar) -> Option<Vec<u8>> {
     let bits = match kind {
         Kind::String | Kind::Bytes | Kind::Message(_) => return Some(value.as_bytes().to_vec()),
         Kind::Bool => (*value == Scalar::Bool(true)).into(),
-        Kind::Enum(symbols) => symbols.get_value_by_name(text)?.number() as u64,
+        Kind::Enum(symbols) => {
+            symbols.values().find(|symbol| written_name(symbol.name()) == text)?.number() as u64
+        }
         Kind::Float => text.parse::<f32>().ok()?.to_bits().into(),
         Kind::Double => text.parse::<f64>().ok()?.to_bits(),
         Kind::Int32 | Kind::Sfixed32 => text.parse::<i32>().ok()? as u64,

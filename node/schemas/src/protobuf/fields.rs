@@ -1,6 +1,6 @@
 //! Answers questions about fields and names that several modules ask.
 
-use prost_reflect::{FieldDescriptor, Kind, OneofDescriptor, Value};
+use prost_reflect::{DynamicMessage, FieldDescriptor, Kind, OneofDescriptor, Value};
 
 /// The types of a `map<K, V>`. A descriptor has it as a list of *entries*: messages with two fields.
 pub(super) struct MapKinds {
@@ -41,4 +41,32 @@ pub(super) fn items_of(value: &Value) -> &[Value] {
 /// `scope` is the package or the full name of the message around a declaration. It may be empty.
 pub(super) fn full_name(scope: &str, name: &str) -> String {
     if scope.is_empty() { name.to_owned() } else { format!("{scope}.{name}") }
+}
+
+/// The name that `protoc` gives a field in JSON: `order_id` becomes `orderId`.
+pub(super) fn camel_case(name: &str) -> String {
+    let mut camel = String::new();
+    let mut begins_word = false;
+    for letter in name.chars() {
+        if letter != '_' {
+            camel.push(if begins_word { letter.to_ascii_uppercase() } else { letter });
+        }
+        begins_word = letter == '_';
+    }
+    camel
+}
+
+/// A string of a declaration, such as its name. It is empty if the declaration has no such field.
+pub(super) fn text_at(declaration: &DynamicMessage, field: &str) -> String {
+    let value = declaration.get_field_by_name(field);
+    value.as_deref().and_then(Value::as_str).unwrap_or_default().to_owned()
+}
+
+/// The declarations in one list of another, such as the fields of a message.
+pub(super) fn parts_mut<'a>(
+    declaration: &'a mut DynamicMessage,
+    list: &str,
+) -> impl Iterator<Item = &'a mut DynamicMessage> {
+    let parts = declaration.get_field_by_name_mut(list).and_then(Value::as_list_mut);
+    parts.into_iter().flatten().filter_map(Value::as_message_mut)
 }

@@ -3,8 +3,10 @@
 use std::collections::HashMap;
 
 use fastrand::Rng;
+use prost_reflect::prost::Message;
 use prost_reflect::{Cardinality, DynamicMessage, FieldDescriptor, Kind, MessageDescriptor, Value};
 
+use super::decode::decode;
 use super::fields::{MapKinds, value_kind};
 use super::parse::Protobuf;
 use crate::limits::Budget;
@@ -28,7 +30,9 @@ impl Protobuf {
     ) -> Result<Vec<u8>, Problem> {
         let descriptor = self.find_message(message_name)?;
         let message = Generator { random, budget: Budget::default() }.message(&descriptor)?;
-        Ok(self.indexes_and_encoding(&message))
+        // The library encodes maps in its own way, and a record must have the same bytes as its JSON.
+        let json = decode(&descriptor, &message.encode_to_vec())?;
+        self.indexes_and_encoding(descriptor, &json)
     }
 }
 
@@ -61,7 +65,9 @@ impl Generator<'_> {
             return false;
         }
         let is_too_deep = field.kind().as_message().is_some() && self.depth() >= SHALLOW;
-        is_too_deep || has_special_json(field)
+        // A random URL would name no type, so an `Any` that must be there is empty.
+        let is_of_any = field.parent_message().full_name() == "google.protobuf.Any";
+        is_too_deep || is_of_any || has_special_json(field)
     }
 
     fn field(&mut self, field: &FieldDescriptor, item_count: usize) -> Result<Value, Problem> {

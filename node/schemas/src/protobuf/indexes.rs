@@ -29,15 +29,31 @@ impl Protobuf {
         let mut message = None;
         for _ in 0..count {
             let index = usize::try_from(varint::take(bytes)?).ok()?;
-            let mut candidates = self.messages_in(message.as_ref());
-            // No record is the entry of a map. So this index is from JavaScript's client, which
-            // sends a descriptor, and still does not count the entries.
-            if candidates.get(index)?.is_map_entry() {
-                candidates.retain(|candidate| !candidate.is_map_entry());
-            }
-            message = Some(candidates.get(index)?.clone());
+            message = Some(self.message_at(message.as_ref(), index)?);
         }
         message
+    }
+
+    /// No record is the entry of a map. An index that names one, or none of the messages, is from a
+    /// client that counts the entries in another way than the stored text.
+    fn message_at(
+        &self,
+        parent: Option<&MessageDescriptor>,
+        index: usize,
+    ) -> Option<MessageDescriptor> {
+        let mut candidates = self.messages_in(parent);
+        if let Some(named) = candidates.get(index)
+            && !named.is_map_entry()
+        {
+            return Some(named.clone());
+        }
+        if index >= parent?.child_messages().len() {
+            return None;
+        }
+        // JavaScript's client sends a descriptor, and still does not count the entries. A client that
+        // counts more of them has got this schema only if they shift no other message than the last.
+        candidates.retain(|candidate| !candidate.is_map_entry());
+        candidates.get(index).or(candidates.last()).cloned()
     }
 
     pub(super) fn encode_indexes(&self, message: MessageDescriptor) -> Vec<u8> {

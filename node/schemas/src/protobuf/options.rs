@@ -3,8 +3,10 @@
 //! The library has a printer for values too, but it would print a map in another order each time, and
 //! a registry needs the same text for the same schema.
 
+use prost_reflect::prost_types::UninterpretedOption;
 use prost_reflect::{DynamicMessage, Kind, Value};
 
+use super::disguise::written_name;
 use super::fields::{MapKinds, items_of};
 
 /// Prints `name = value` for each option that is set. A repeated option comes once for each item.
@@ -26,6 +28,27 @@ pub(super) fn assignments(options: &DynamicMessage) -> Vec<String> {
     assignments
 }
 
+/// Prints an option whose type is not known.
+pub(super) fn written_assignment(option: &UninterpretedOption) -> String {
+    let parts = option.name.iter().map(|part| {
+        if part.is_extension { format!("({})", part.name_part) } else { part.name_part.clone() }
+    });
+    let value = if let Some(bytes) = &option.string_value {
+        str::from_utf8(bytes).map_or_else(|_| format!("\"{}\"", bytes.escape_ascii()), quoted)
+    } else if let Some(tokens) = &option.aggregate_value {
+        format!("{{ {tokens} }}")
+    } else if let Some(number) = option.positive_int_value {
+        number.to_string()
+    } else if let Some(number) = option.negative_int_value {
+        number.to_string()
+    } else if let Some(number) = option.double_value {
+        format!("{number:?}")
+    } else {
+        option.identifier_value().to_owned()
+    };
+    format!("{} = {value}", Vec::from_iter(parts).join("."))
+}
+
 fn constant(kind: &Kind, value: &Value) -> String {
     match value {
         Value::String(text) => quoted(text),
@@ -35,7 +58,7 @@ fn constant(kind: &Kind, value: &Value) -> String {
         Value::F64(number) => format!("{number:?}").to_lowercase(),
         Value::EnumNumber(number) => {
             match kind.as_enum().and_then(|descriptor| descriptor.get_value(*number)) {
-                Some(known) => known.name().to_owned(),
+                Some(known) => written_name(known.name()).to_owned(),
                 None => number.to_string(),
             }
         }
@@ -48,8 +71,13 @@ fn constant(kind: &Kind, value: &Value) -> String {
 fn aggregate(message: &DynamicMessage) -> String {
     let mut content = String::new();
     for (field, value) in message.fields() {
-        for item in constants(&field.kind(), value) {
-            content += &format!(" {}: {item}", field.name());
+        let kind = field.kind();
+        let name = match &kind {
+            Kind::Message(group) if field.is_group() => group.name(),
+            _ => field.name(),
+        };
+        for item in constants(&kind, value) {
+            content += &format!(" {name}: {item}");
         }
     }
     for (extension, value) in message.extensions() {

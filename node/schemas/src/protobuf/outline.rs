@@ -48,7 +48,7 @@ impl Outline {
 }
 
 /// The length of the rest of the comment or the string that this byte begins, or else 0.
-fn length_to_skip(byte: u8, following: &[u8]) -> usize {
+pub(super) fn length_to_skip(byte: u8, following: &[u8]) -> usize {
     match (byte, following) {
         (b'/', [b'/', ..]) => length_through(b"\n", following),
         (b'/', [b'*', comment @ ..]) => 1 + length_through(b"*/", comment),

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use prost_reflect::FileDescriptor;
+use prost_reflect::prost::Message;
 use prost_reflect::prost::encoding::string;
 use prost_reflect::prost_types::{
     DescriptorProto, FieldDescriptorProto, FileDescriptorProto, MessageOptions,
@@ -21,6 +22,8 @@ use super::extensions::{check_numbers, check_used_options};
 use super::fields::full_name;
 use super::origin::Origin;
 use super::outline::Outline;
+use super::relax::{KeptOptions, Relaxed, Resolve, relax};
+use super::respell::{first_word, respelled};
 use crate::import::Import;
 use crate::problem::{Problem, wrong};
 
@@ -34,6 +37,7 @@ const MAX_LOCATED_DECLARATIONS: usize = 1_000;
 /// The number of the field `name` in a `FileDescriptorProto`.
 const FILE_NAME_TAG: u32 = 1;
 
+#[derive(Clone)]
 pub(crate) struct Protobuf {
     pub(super) file: FileDescriptor,
     /// The type of each field as it was written, by the field's full name. Scalars are left out.
@@ -41,6 +45,12 @@ pub(crate) struct Protobuf {
     /// The full names of the entry messages that `map<K, V>` stands for. They are not printed, and the
     /// message indexes of a record do not count them.
     pub(super) hidden_entries: BTreeSet<String>,
+    pub(super) kept_options: KeptOptions,
+}
+
+struct Linked {
+    file: FileDescriptor,
+    kept_options: KeptOptions,
 }
 
 /// Which rules a schema must keep.
@@ -76,13 +86,17 @@ impl Protobuf {
         if age == Age::New {
             check_numbers(&written)?;
         }
-        let file = link(own, imports)?;
+        let Linked { file, kept_options } = link(own, text, imports)?;
         if age == Age::New {
             check_used_options(&file, text)?;
         }
         check_options(&file)?;
-        let mut schema =
-            Protobuf { file, written_types: BTreeMap::new(), hidden_entries: BTreeSet::new() };
+        let mut schema = Protobuf {
+            file,
+            written_types: BTreeMap::new(),
+            hidden_entries: BTreeSet::new(),
+            kept_options,
+        };
         schema.note_types(written.package(), &written.extension);
         schema.note_messages(written.package(), &written.message_type, origin);
         Ok(schema)
@@ -133,18 +147,18 @@ fn read_file(name: &str, text: &str) -> Result<File, Problem> {
     if text.trim().is_empty() {
         return wrong("it is empty");
     }
-    match STANDARD.decode(text.trim()) {
-        Ok(descriptor) => read_descriptor(name, descriptor),
-        Err(_) => read_text(name, text),
-    }
-}
-
-fn read_descriptor(name: &str, mut descriptor: Vec<u8>) -> Result<File, Problem> {
-    // This renames the file, because of a field that comes twice the last counts.
-    string::encode(FILE_NAME_TAG, &name.to_owned(), &mut descriptor);
+    let Some(descriptor) = descriptor_in(name, text) else { return read_text(name, text) };
     File::decode_file_descriptor_proto(&descriptor[..]).map_err(|why| {
         Problem::new(format!("it is neither a .proto file nor a descriptor in Base64: {why}"))
     })
+}
+
+/// The bytes of a descriptor, if the text is Base64.
+fn descriptor_in(name: &str, text: &str) -> Option<Vec<u8>> {
+    let mut descriptor = STANDARD.decode(text.trim()).ok()?;
+    // This renames the file, because of a field that comes twice the last counts.
+    string::encode(FILE_NAME_TAG, &name.to_owned(), &mut descriptor);
+    Some(descriptor)
 }
 
 fn read_text(name: &str, text: &str) -> Result<File, Problem> {
@@ -155,13 +169,13 @@ fn read_text(name: &str, text: &str) -> Result<File, Problem> {
         ));
     }
     check_declaration_count(outline.declarations)?;
-    File::from_source(name, text).map_err(|error| {
-        let has_edition = text.lines().any(|line| line.trim_start().starts_with("edition"));
+    File::from_source(name, &respelled(text)).map_err(|error| {
+        let has_edition = first_word(text) == Some("edition");
         if has_edition { Problem::new(NO_EDITIONS) } else { compiler_problem(error) }
     })
 }
 
-fn link(own: File, imports: &[Import]) -> Result<FileDescriptor, Problem> {
+fn link(own: File, text: &str, imports: &[Import]) -> Result<Linked, Problem> {
     let mut by_name = BTreeMap::new();
     for Import { name, text, .. } in imports {
         // Clients register Google's files too, but the compiler needs its own descriptor.proto.
@@ -170,7 +184,32 @@ fn link(own: File, imports: &[Import]) -> Result<FileDescriptor, Problem> {
         }
         by_name.insert(name.clone(), ready_to_link(read_file(name, text)?)?);
     }
-    by_name.insert(OWN_FILE.to_owned(), ready_to_link(own)?);
+    let own = ready_to_link(own)?;
+    if let Ok(file) = compile(own.clone(), by_name.clone()) {
+        return Ok(Linked { file, kept_options: KeptOptions::new() });
+    }
+    let sent = descriptor_in(OWN_FILE, text);
+    link_relaxed(&sent.unwrap_or_else(|| own.file_descriptor_proto().encode_to_vec()), by_name)
+}
+
+/// Links files that a compiler refuses. The first pass shows which options are declared, and the
+/// second resolves these. If one of them does not fit its declaration, all stay text.
+fn link_relaxed(own: &[u8], mut imports: BTreeMap<String, File>) -> Result<Linked, Problem> {
+    let mut names = BTreeSet::new();
+    for import in imports.values_mut() {
+        let encoded = import.file_descriptor_proto().encode_to_vec();
+        *import = relax(&encoded, Resolve::Structural, &mut names)?.file;
+    }
+    let pass = |resolve: Resolve<'_>| -> Result<Linked, Problem> {
+        let Relaxed { file, kept } = relax(own, resolve, &mut names.clone())?;
+        Ok(Linked { file: compile(file, imports.clone())?, kept_options: kept })
+    };
+    let first = pass(Resolve::Structural)?;
+    Ok(pass(Resolve::DeclaredIn(first.file.parent_pool())).unwrap_or(first))
+}
+
+fn compile(own: File, mut by_name: BTreeMap<String, File>) -> Result<FileDescriptor, Problem> {
+    by_name.insert(OWN_FILE.to_owned(), own);
     let mut compiler = Compiler::with_file_resolver(Files { by_name });
     compiler.open_file(OWN_FILE).map_err(compiler_problem)?;
     let linked = compiler.descriptor_pool().get_file_by_name(OWN_FILE);

@@ -1,18 +1,35 @@
-//! Converts the payload of a record to JSON and back, by Protobuf's JSON mapping.
+//! Validates the payload of a record, and converts it to JSON and back, by Protobuf's JSON mapping.
 //!
 //! The JSON is meant for people. It has the field names of the `.proto` file, numbers for integers of
 //! 64 bits, and also the fields that have their default value.
 
-use prost_reflect::prost::Message;
-use prost_reflect::{DynamicMessage, MessageDescriptor, ReflectMessage, SerializeOptions};
+use prost_reflect::{Cardinality, DynamicMessage, MessageDescriptor, ReflectMessage, Value};
 
+use super::decode::decode;
+use super::encode::encode;
 use super::parse::Protobuf;
 use crate::json::Json;
 use crate::problem::{Problem, wrong};
 use crate::wire::Framed;
 
+/// The bytes of a record after its indexes, and the message that these name.
+struct Body<'a> {
+    message: MessageDescriptor,
+    bytes: &'a [u8],
+}
+
 impl Protobuf {
+    pub(crate) fn validate(&self, framed: &Framed<'_>) -> Result<(), Problem> {
+        let Body { message, bytes } = self.body_of(framed)?;
+        validate(&message, bytes)
+    }
+
     pub(crate) fn decode(&self, framed: &Framed<'_>) -> Result<String, Problem> {
+        let Body { message, bytes } = self.body_of(framed)?;
+        Ok(decode(&message, bytes)?.to_string())
+    }
+
+    fn body_of<'a>(&self, framed: &Framed<'a>) -> Result<Body<'a>, Problem> {
         let mut payload = framed.payload;
         let descriptor = match framed.of_header {
             Some(mut indexes) => self.take_indexes(&mut indexes),
@@ -21,14 +38,7 @@ impl Protobuf {
         let Some(descriptor) = descriptor else {
             return wrong("its indexes name no message of the schema");
         };
-        let message = DynamicMessage::decode(descriptor, payload).map_err(Problem::new)?;
-        let options = SerializeOptions::new()
-            .use_proto_field_name(true)
-            .stringify_64_bit_integers(false)
-            .skip_default_fields(false);
-        let mut json = serde_json::Serializer::new(Vec::new());
-        message.serialize_with_options(&mut json, &options).map_err(Problem::new)?;
-        String::from_utf8(json.into_inner()).map_err(Problem::new)
+        Ok(Body { message: descriptor, bytes: payload })
     }
 
     /// Returns the message's indexes, followed by its encoding.
@@ -37,14 +47,8 @@ impl Protobuf {
         json: &str,
         message_name: Option<&str>,
     ) -> Result<Vec<u8>, Problem> {
-        // This gives all formats the same errors for what is no JSON, or is too deep.
-        Json::parse(json)?;
-        let descriptor = self.find_message(message_name)?;
-        let mut deserializer = serde_json::Deserializer::from_str(json);
-        match DynamicMessage::deserialize(descriptor, &mut deserializer) {
-            Ok(message) => Ok(self.indexes_and_encoding(&message)),
-            Err(error) => Err(problem_with_field(json, &error)),
-        }
+        let json = Json::parse(json)?;
+        self.indexes_and_encoding(self.find_message(message_name)?, &json)
     }
 
     /// Finds a message of this file by its name, with or without the package. The default is the first.
@@ -66,29 +70,40 @@ impl Protobuf {
         wrong(format!("the schema has no message {name}, but {}", known.join(", ")))
     }
 
-    pub(super) fn indexes_and_encoding(&self, message: &DynamicMessage) -> Vec<u8> {
-        [self.encode_indexes(message.descriptor()), message.encode_to_vec()].concat()
+    pub(super) fn indexes_and_encoding(
+        &self,
+        message: MessageDescriptor,
+        json: &Json,
+    ) -> Result<Vec<u8>, Problem> {
+        let bytes = encode(&message, json)?;
+        validate(&message, &bytes)?;
+        Ok([self.encode_indexes(message), bytes].concat())
     }
 }
 
-/// The library gives a line and a column, and a person wants the name of the field.
-fn problem_with_field(json: &str, error: &serde_json::Error) -> Problem {
-    let text = error.to_string();
-    let reason = text.rsplit_once(" at line ").map_or(text.as_str(), |(reason, _)| reason);
-    // That error has the name already, and the one before its position is another field's.
-    if text.starts_with("unrecognized field") {
-        return Problem::new(reason);
-    }
-    match last_name_before(json, error.line(), error.column()) {
-        Some(name) => Problem::new(format!("{name}: {reason}")),
-        None => Problem::new(reason),
-    }
+/// Accepts what a generated parser accepts. That does not look into an `Any`, nor at the range of a time.
+fn validate(message: &MessageDescriptor, bytes: &[u8]) -> Result<(), Problem> {
+    let message = DynamicMessage::decode(message.clone(), bytes).map_err(Problem::new)?;
+    check_required(&Value::Message(message))
 }
 
-/// Finds the last `"name":` before a position, within its line. Lines count from 1.
-fn last_name_before(json: &str, line: usize, column: usize) -> Option<&str> {
-    let line = json.lines().nth(line.saturating_sub(1))?;
-    let before = line.get(..column).unwrap_or(line);
-    let (through_name, _) = before.rsplit_once("\":")?;
-    through_name.rsplit('"').next()
+fn check_required(value: &Value) -> Result<(), Problem> {
+    let message = match value {
+        Value::Message(message) => message,
+        Value::List(items) => return items.iter().try_for_each(check_required),
+        Value::Map(entries) => return entries.values().try_for_each(check_required),
+        _ => return Ok(()),
+    };
+    for field in message.descriptor().fields() {
+        if field.cardinality() == Cardinality::Required && !message.has_field(&field) {
+            return wrong(format!("the required field {} is missing", field.name()));
+        }
+    }
+    for (field, value) in message.fields() {
+        check_required(value).map_err(|why| why.within(field.name()))?;
+    }
+    for (extension, value) in message.extensions() {
+        check_required(value).map_err(|why| why.within(extension.json_name()))?;
+    }
+    Ok(())
 }

@@ -4,33 +4,34 @@
 //! Each function returns its lines without indentation, and [`block`] indents them.
 
 use prost_reflect::prost_types::FieldDescriptorProto;
-use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
+use prost_reflect::prost_types::field_descriptor_proto::Label;
 use prost_reflect::{
     DynamicMessage, EnumDescriptor, ExtensionDescriptor, FieldDescriptor, Kind, MessageDescriptor,
-    OneofDescriptor, ServiceDescriptor, Syntax,
+    OneofDescriptor, ServiceDescriptor,
 };
 
+use super::declaration::Declaration;
+use super::disguise::{is_proto3, written_name};
 use super::fields::declared_oneof;
+use super::layout::{Lines, block, bracketed, field_range, number_range, reserved, sections};
 use super::options::{assignments, quoted};
 use super::parse::Protobuf;
 
-/// The highest number of a field, which a range calls `max`.
-const MAX_FIELD_NUMBER: i32 = (1 << 29) - 1;
-
-type Lines = Vec<String>;
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Style {
+    /// Types have the names that the author wrote. The other styles have full names and sorted imports.
+    Written,
+    /// Fields are sorted.
+    Normalized,
+    /// Extensions are sorted.
+    Identity,
+    /// Fields and extensions are sorted.
+    NormalizedIdentity,
+}
 
 struct Printer<'a> {
     schema: &'a Protobuf,
-    /// Whether types have their full names, and imports and fields are sorted.
-    is_normalized: bool,
-}
-
-/// What fields and extensions have in common.
-struct Declaration<'a> {
-    full_name: &'a str,
-    proto: &'a FieldDescriptorProto,
-    kind: Kind,
-    options: DynamicMessage,
+    style: Style,
 }
 
 /// The types that are declared directly in a file or a message.
@@ -42,18 +43,22 @@ struct Scope {
 
 impl Protobuf {
     pub(crate) fn printed(&self) -> String {
-        Printer { schema: self, is_normalized: false }.file()
+        self.print(Style::Written)
     }
 
     pub(crate) fn normalized(&self) -> String {
-        Printer { schema: self, is_normalized: true }.file()
+        self.print(Style::Normalized)
+    }
+
+    pub(super) fn print(&self, style: Style) -> String {
+        Printer { schema: self, style }.file()
     }
 }
 
 impl Printer<'_> {
     fn file(&self) -> String {
         let file = &self.schema.file;
-        let syntax = if file.syntax() == Syntax::Proto3 { "proto3" } else { "proto2" };
+        let syntax = if is_proto3(file) { "proto3" } else { "proto2" };
         let mut head = vec![format!("syntax = \"{syntax}\";")];
         if !file.package_name().is_empty() {
             head.push(format!("package {};", file.package_name()));
@@ -63,9 +68,14 @@ impl Printer<'_> {
             enums: file.enums().collect(),
             extensions: file.extensions().collect(),
         });
-        let services = file.services().flat_map(|descriptor| service(&descriptor)).collect();
-        let lines =
-            sections([head, self.imports(), option_statements(&file.options()), types, services]);
+        let services = file.services().flat_map(|descriptor| self.service(&descriptor)).collect();
+        let lines = sections([
+            head,
+            self.imports(),
+            self.option_statements(&file.options(), &[]),
+            types,
+            services,
+        ]);
         lines.join("\n") + "\n"
     }
 
@@ -76,13 +86,16 @@ impl Printer<'_> {
             let modifier = if proto.public_dependency.contains(&index) { "public " } else { "" };
             lines.push(format!("import {modifier}{};", quoted(name)));
         }
-        if self.is_normalized {
+        if self.style != Style::Written {
             lines.sort();
         }
         lines
     }
 
-    fn scope(&self, Scope { mut messages, enums, extensions }: Scope) -> Lines {
+    fn scope(&self, Scope { mut messages, enums, mut extensions }: Scope) -> Lines {
+        if matches!(self.style, Style::Identity | Style::NormalizedIdentity) {
+            extensions.sort_by(|one, other| one.name().cmp(other.name()));
+        }
         for extension in extensions.iter().filter(|extension| extension.is_group()) {
             remove_group(&mut messages, &extension.kind());
         }
@@ -91,7 +104,7 @@ impl Printer<'_> {
             types.extend(block(&format!("message {}", message.name()), self.body(message)));
         }
         for descriptor in &enums {
-            types.extend(enumeration(descriptor));
+            types.extend(self.enumeration(descriptor));
         }
         sections([types, self.extend_blocks(&extensions)])
     }
@@ -118,7 +131,7 @@ impl Printer<'_> {
         let fields = self.fields_in_order(message);
         let mut oneofs = Lines::new();
         for oneof in message.oneofs().filter(|oneof| !oneof.is_synthetic()) {
-            let options = option_statements(&oneof.options());
+            let options = self.option_statements(&oneof.options(), oneof.path());
             let body = sections([options, self.fields_in(Some(&oneof), &fields)]);
             oneofs.extend(block(&format!("oneof {}", oneof.name()), body));
         }
@@ -139,7 +152,7 @@ impl Printer<'_> {
             extensions: message.child_extensions().collect(),
         };
         sections([
-            option_statements(&message.options()),
+            self.option_statements(&message.options(), message.path()),
             reserved(reserved_ranges.collect(), &proto.reserved_name),
             self.fields_in(None, &fields),
             oneofs,
@@ -154,7 +167,7 @@ impl Printer<'_> {
         let mut fields = Vec::from_iter(
             written.iter().filter_map(|field| message.get_field_by_name(field.name())),
         );
-        if self.is_normalized {
+        if matches!(self.style, Style::Normalized | Style::NormalizedIdentity) {
             fields.sort_by_key(FieldDescriptor::number);
         }
         fields
@@ -173,7 +186,9 @@ impl Printer<'_> {
 
     fn field(&self, field: &Declaration<'_>) -> Lines {
         let name = field.proto.name();
-        let end = format!("= {}{}", field.proto.number(), bracketed(&field.bracket_options()));
+        let options =
+            [field.pseudo_options(), self.assignments(&field.options, field.path)].concat();
+        let end = format!("= {}{}", field.proto.number(), bracketed(&options));
         if let Some(entry) = self.map_entry(field) {
             let key_and_value =
                 entry.fields().map(|part| self.type_name(&Declaration::of_field(&part)));
@@ -201,13 +216,62 @@ impl Printer<'_> {
             _ if field.oneof_index.is_some() => "",
             Label::Repeated => "repeated ",
             Label::Required => "required ",
-            Label::Optional if self.schema.file.syntax() == Syntax::Proto3 => "",
+            Label::Optional if is_proto3(&self.schema.file) => "",
             Label::Optional => "optional ",
         }
     }
 
+    fn enumeration(&self, descriptor: &EnumDescriptor) -> Lines {
+        let proto = descriptor.enum_descriptor_proto();
+        let mut values = Lines::new();
+        for value in
+            proto.value.iter().filter_map(|value| descriptor.get_value_by_name(value.name()))
+        {
+            let options = bracketed(&self.assignments(&value.options(), value.path()));
+            values.push(format!("{} = {}{options};", written_name(value.name()), value.number()));
+        }
+        let reserved_ranges = proto
+            .reserved_range
+            .iter()
+            .map(|range| number_range(range.start(), range.end(), i32::MAX));
+        let body = sections([
+            self.option_statements(&descriptor.options(), descriptor.path()),
+            reserved(reserved_ranges.collect(), &proto.reserved_name),
+            values,
+        ]);
+        block(&format!("enum {}", descriptor.name()), body)
+    }
+
+    fn service(&self, descriptor: &ServiceDescriptor) -> Lines {
+        let mut methods = Lines::new();
+        for method in descriptor.methods() {
+            let head = format!(
+                "rpc {} ({}.{}) returns ({}.{})",
+                method.name(),
+                if method.is_client_streaming() { "stream " } else { "" },
+                method.input().full_name(),
+                if method.is_server_streaming() { "stream " } else { "" },
+                method.output().full_name(),
+            );
+            methods.extend(block(&head, self.option_statements(&method.options(), method.path())));
+        }
+        let body =
+            sections([self.option_statements(&descriptor.options(), descriptor.path()), methods]);
+        block(&format!("service {}", descriptor.name()), body)
+    }
+
+    /// The options of the declaration at `path`: first the resolved ones, and then those kept as text.
+    fn assignments(&self, options: &DynamicMessage, path: &[i32]) -> Vec<String> {
+        let kept = self.schema.kept_options.get(path).cloned().unwrap_or_default();
+        [assignments(options), kept].concat()
+    }
+
+    fn option_statements(&self, options: &DynamicMessage, path: &[i32]) -> Lines {
+        self.assignments(options, path).iter().map(|option| format!("option {option};")).collect()
+    }
+
     fn type_name(&self, field: &Declaration<'_>) -> String {
-        if !self.is_normalized
+        if self.style == Style::Written
             && let Some(written) = self.schema.written_types.get(field.full_name)
         {
             return written.clone();
@@ -220,163 +284,7 @@ impl Printer<'_> {
     }
 }
 
-impl<'a> Declaration<'a> {
-    fn of_field(field: &'a FieldDescriptor) -> Declaration<'a> {
-        Declaration {
-            full_name: field.full_name(),
-            proto: field.field_descriptor_proto(),
-            kind: field.kind(),
-            options: field.options(),
-        }
-    }
-
-    fn of_extension(extension: &'a ExtensionDescriptor) -> Declaration<'a> {
-        Declaration {
-            full_name: extension.full_name(),
-            proto: extension.field_descriptor_proto(),
-            kind: extension.kind(),
-            options: extension.options(),
-        }
-    }
-
-    /// The assignments between the field's square brackets.
-    fn bracket_options(&self) -> Vec<String> {
-        let proto = self.proto;
-        let mut options = Vec::new();
-        if let Some(default) = &proto.default_value {
-            options.push(match proto.r#type() {
-                Type::String => format!("default = {}", quoted(default)),
-                // A descriptor has bytes with their escapes.
-                Type::Bytes => format!("default = \"{default}\""),
-                _ => format!("default = {default}"),
-            });
-        }
-        // The compiler gives every field a name for JSON. Only one that the author chose is printed.
-        if let Some(json_name) = &proto.json_name
-            && proto.extendee.is_none()
-            && *json_name != camel_case(proto.name())
-        {
-            options.push(format!("json_name = {}", quoted(json_name)));
-        }
-        options.extend(assignments(&self.options));
-        options
-    }
-
-    /// The message of a group, if it is beside its field and has its name, as text would define it.
-    /// A descriptor could name any message, also the one around it, whose text would never end.
-    fn own_group(&self) -> Option<&MessageDescriptor> {
-        let group = self.kind.as_message()?;
-        let is_own = self.proto.r#type() == Type::Group
-            && scope_of(group.full_name()) == scope_of(self.full_name)
-            && group.name().to_lowercase() == self.proto.name();
-        if is_own { Some(group) } else { None }
-    }
-}
-
-fn scope_of(full_name: &str) -> &str {
-    full_name.rsplit_once('.').map_or("", |(scope, _)| scope)
-}
-
 /// The message of a group is printed at its field, and not among the other messages.
 fn remove_group(messages: &mut Vec<MessageDescriptor>, group: &Kind) {
     messages.retain(|message| group.as_message() != Some(message));
-}
-
-fn enumeration(descriptor: &EnumDescriptor) -> Lines {
-    let proto = descriptor.enum_descriptor_proto();
-    let mut values = Lines::new();
-    for value in proto.value.iter().filter_map(|value| descriptor.get_value_by_name(value.name())) {
-        let options = bracketed(&assignments(&value.options()));
-        values.push(format!("{} = {}{options};", value.name(), value.number()));
-    }
-    let reserved_ranges =
-        proto.reserved_range.iter().map(|range| number_range(range.start(), range.end(), i32::MAX));
-    let body = sections([
-        option_statements(&descriptor.options()),
-        reserved(reserved_ranges.collect(), &proto.reserved_name),
-        values,
-    ]);
-    block(&format!("enum {}", descriptor.name()), body)
-}
-
-fn service(descriptor: &ServiceDescriptor) -> Lines {
-    let mut methods = Lines::new();
-    for method in descriptor.methods() {
-        let head = format!(
-            "rpc {} ({}.{}) returns ({}.{})",
-            method.name(),
-            if method.is_client_streaming() { "stream " } else { "" },
-            method.input().full_name(),
-            if method.is_server_streaming() { "stream " } else { "" },
-            method.output().full_name(),
-        );
-        methods.extend(block(&head, option_statements(&method.options())));
-    }
-    let body = sections([option_statements(&descriptor.options()), methods]);
-    block(&format!("service {}", descriptor.name()), body)
-}
-
-fn option_statements(options: &DynamicMessage) -> Lines {
-    assignments(options).iter().map(|assignment| format!("option {assignment};")).collect()
-}
-
-fn bracketed(options: &[String]) -> String {
-    if options.is_empty() { String::new() } else { format!(" [{}]", options.join(", ")) }
-}
-
-fn reserved(ranges: Vec<String>, names: &[String]) -> Lines {
-    let names = names.iter().map(|name| quoted(name));
-    ranges.into_iter().chain(names).map(|what| format!("reserved {what};")).collect()
-}
-
-/// A descriptor has the ranges of fields without their end, and those of enums with it.
-fn field_range(start: i32, end: i32) -> String {
-    number_range(start, end.saturating_sub(1), MAX_FIELD_NUMBER)
-}
-
-fn number_range(first: i32, last: i32, max: i32) -> String {
-    if last == first {
-        first.to_string()
-    } else if last >= max {
-        format!("{first} to max")
-    } else {
-        format!("{first} to {last}")
-    }
-}
-
-/// Joins the sections that have lines, with an empty line between them.
-fn sections(sections: impl IntoIterator<Item = Lines>) -> Lines {
-    let mut lines = Lines::new();
-    for section in sections {
-        if !lines.is_empty() && !section.is_empty() {
-            lines.push(String::new());
-        }
-        lines.extend(section);
-    }
-    lines
-}
-
-fn block(head: &str, body: Lines) -> Lines {
-    if body.is_empty() {
-        return vec![format!("{head} {{}}")];
-    }
-    let mut lines = vec![format!("{head} {{")];
-    for line in body {
-        lines.push(if line.is_empty() { line } else { format!("  {line}") });
-    }
-    lines.push("}".to_owned());
-    lines
-}
-
-/// The name that `protoc` gives a field in JSON: `order_id` becomes `orderId`.
-fn camel_case(name: &str) -> String {
-    let mut camel = String::new();
-    let mut begins_word = false;
-    for letter in name.chars() {
-        if letter != '_' {
-            camel.push(if begins_word { letter.to_ascii_uppercase() } else { letter });
-        }
-        begins_word = letter == '_';
-    }
-    camel
 }

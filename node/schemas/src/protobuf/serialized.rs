@@ -6,7 +6,8 @@ use base64::engine::general_purpose::STANDARD;
 use prost_reflect::prost::Message;
 use prost_reflect::{DynamicMessage, ReflectMessage, Value};
 
-use super::fields::full_name;
+use super::disguise::{is_proto3, written_name};
+use super::fields::{full_name, text_at};
 use super::parse::Protobuf;
 
 impl Protobuf {
@@ -18,6 +19,10 @@ impl Protobuf {
             return STANDARD.encode(encoded);
         };
         file.clear_field_by_name("source_code_info");
+        if is_proto3(&self.file) {
+            file.set_field_by_name("syntax", Value::String("proto3".to_owned()));
+        }
+        restore_names(&mut file);
         self.put_entries_last(self.file.package_name(), &mut file, "message_type");
         STANDARD.encode(file.encode_to_vec())
     }
@@ -44,6 +49,19 @@ impl Protobuf {
 }
 
 fn declared_name(message: &Value) -> Option<String> {
-    let name = message.as_message()?.get_field_by_name("name")?;
-    Some(name.as_str()?.to_owned())
+    Some(text_at(message.as_message()?, "name"))
+}
+
+fn restore_names(declaration: &mut DynamicMessage) {
+    for (field, value) in declaration.fields_mut() {
+        match value {
+            Value::String(name) if field.name().ends_with("name") => {
+                name.truncate(written_name(name).len())
+            }
+            Value::List(parts) => {
+                parts.iter_mut().filter_map(Value::as_message_mut).for_each(restore_names)
+            }
+            _ => {}
+        }
+    }
 }
