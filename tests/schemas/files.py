@@ -121,6 +121,28 @@ class Directories(Project):
         self.assertNotIn("none.A", self.kraft("schemas", "list"))
         self.kraft("schemas", "register", "s", "--subject-names", "topic", says="subject 'v2-value'")
 
+    def test_a_single_file_finds_the_subjects_that_its_tree_has_given(self):
+        self.write({"s/cost.json": NUMBER, "s/x/unit.json": TEXT, "s/y/unit.json": NUMBER,
+                    "s/y/again-value.json": having(cost=ref("../cost.json"), unit=ref("unit.json"))})
+        self.kraft("schemas", "register", "s")
+        before = self.kraft("schemas", "list")
+        self.kraft("schemas", "register", "again-value", "s/y/again-value.json")
+        self.assertEqual(self.kraft("schemas", "list"), before)
+
+    def test_each_version_has_its_own_imports(self):
+        for side, kind in [("old", "string"), ("new", "int32")]:
+            self.write({f"{side}/api/o.proto": PROTO3 + 'import "m.proto"; message O { M m = 1; }',
+                        f"{side}/lib/m.proto": PROTO3 + f"message M {{ {kind} a = 1; }}"})
+        check = ["schemas", "check", "new/api", "--include", "new/lib", "--against", "old/api"]
+        self.kraft(*check, code=3, says="written as string")
+        (self.dir / "old/lib").rename(self.dir / "old/.gone")
+        self.kraft(*check, says="both versions import the same 1 file")
+        self.kraft("schemas", "check", "old", "--against", "new", code=1, says="it uses 'm.proto'")
+
+    def test_a_renamed_type_is_compared_with_the_file_in_its_place(self):
+        self.write({"old/o.avsc": record("one.O", a="int"), "new/o.avsc": record("two.O", a="string")})
+        self.kraft("schemas", "check", "new", "--against", "old", code=3, says="at /a")
+
     def test_two_trees_are_compared_by_a_policy(self):
         self.write({"old/e.json": having(a=TEXT), "new/e.json": having(a=TEXT, b=TEXT)})
         self.kraft("schemas", "check", "new", "--against", "old", code=3, says="at /b")
@@ -133,6 +155,10 @@ class Input(Project):
         lines = '{\n  "id": 1\n}\n\n{"id": 2}\n{\n  "id": "x"\n}\n'
         self.kraft("produce", self.topic, "--schema", "s.json", stdin=lines, code=1, says="line 6 does not fit")
         self.assertEqual(self.consume(), ['{"id":1}', '{"id":2}'])
+
+    def test_the_choice_among_several_messages_is_not_made_in_silence(self):
+        self.write({"s.proto": PROTO3 + "message Created { Id id = 1; } message Id {} message Deleted { Id id = 1; }"})
+        self.produce("s.proto", {}, says="--message, such as Deleted")
 
     def test_a_whole_file_is_one_record(self):
         content = b"\x1f\x8b\n\xff\r\n"

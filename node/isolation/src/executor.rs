@@ -66,6 +66,7 @@ impl Executor {
             Operation::Inlined => encode(&schema.inlined()),
             Operation::Bundled => encode(&schema.bundled()),
             Operation::Warnings => encode(&schema.warnings()),
+            Operation::FurtherRecordTypes => encode(&schema.further_record_types()),
             Operation::HasOnlyStrings => encode(&schema.has_only_strings()),
             Operation::Normalized => encode(&schema.normalized()?),
             Operation::Identity => encode(&schema.identity()),

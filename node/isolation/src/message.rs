@@ -74,6 +74,7 @@ pub(crate) enum Operation {
     Inlined,
     Bundled,
     Warnings,
+    FurtherRecordTypes,
     HasOnlyStrings,
     Normalized,
     Identity,

@@ -51,6 +51,10 @@ impl Schema {
         self.result(Operation::Warnings)
     }
 
+    pub fn further_record_types(&self) -> Result<Vec<String>, Error> {
+        self.result(Operation::FurtherRecordTypes)
+    }
+
     pub fn has_only_strings(&self) -> Result<bool, Error> {
         self.result(Operation::HasOnlyStrings)
     }

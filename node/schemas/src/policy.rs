@@ -6,7 +6,7 @@ use std::str::FromStr;
 pub enum Policy {
     #[default]
     Strict,
-    /// An object may get or lose optional properties, whether it is open or closed, and may be closed.
+    /// An object may get optional properties and lose any, whether it is open or closed, and may be closed.
     Lenient,
 }
 

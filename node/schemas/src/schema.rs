@@ -256,6 +256,14 @@ impl Schema {
         })
     }
 
+    /// The messages of Protobuf that a record could be in the place of the first.
+    pub fn further_record_types(&self) -> Vec<String> {
+        match &self.parsed {
+            Parsed::Protobuf(schema) => schema.further_record_types(),
+            _ => Vec::new(),
+        }
+    }
+
     /// Whether each of its values is a string in JSON, or null.
     pub fn has_only_strings(&self) -> bool {
         match &self.parsed {

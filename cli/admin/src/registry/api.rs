@@ -67,6 +67,10 @@ fn path_of(subject: &str) -> String {
     format!("/subjects/{}", encode(subject))
 }
 
+fn cannot_register(subject: &str) -> String {
+    format!("cannot register a schema for '{subject}'")
+}
+
 fn unknown(registry: &Registry, failed: &str, what: &str) -> Failure {
     Failure::new(failed)
         .because(format!("the registry has no such {what} ({})", registry.address()))
@@ -244,24 +248,27 @@ impl Registry {
         }
     }
 
-    pub(super) async fn register_text(
+    /// Finds the version of a subject with the schema in `body`. That needs only the permission to read.
+    pub(super) async fn look_up(
         &self,
         subject: &str,
-        format: Format,
-        text: &str,
-        references: Vec<Reference>,
+        body: &Value,
+    ) -> Result<Option<Entry>, Failure> {
+        self.call("POST", &path_of(subject), Some(body), &cannot_register(subject)).await
+    }
+
+    pub(super) async fn register_body(
+        &self,
+        subject: &str,
+        body: &Value,
     ) -> Result<Entry, Failure> {
-        let (body, path) = (
-            json!({"schemaType": format, "schema": text, "references": references}),
-            path_of(subject),
-        );
-        let failed = format!("cannot register a schema for '{subject}'");
-        // Looking it up needs only the permission to read.
-        if let Some(entry) = self.call("POST", &path, Some(&body), &failed).await? {
+        if let Some(entry) = self.look_up(subject, body).await? {
             return Ok(entry);
         }
-        self.call::<Value>("POST", &format!("{path}/versions"), Some(&body), &failed).await?;
-        self.call("POST", &path, Some(&body), &failed)
+        let failed = cannot_register(subject);
+        self.call::<Value>("POST", &format!("{}/versions", path_of(subject)), Some(body), &failed)
+            .await?;
+        self.look_up(subject, body)
             .await?
             .ok_or_else(|| unknown(self, &failed, "schema afterwards"))
     }

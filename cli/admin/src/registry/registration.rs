@@ -5,24 +5,27 @@ use std::path::PathBuf;
 
 use kraft_output::Failure;
 use kraft_schemas::Link;
+use serde_json::{Value, json};
 
 use super::api::{Entry, Reference};
-use super::files::{SchemaFile, Stored, Tree};
+use super::files::{SchemaFile, Stored, Tree, shown};
 use super::http::Registry;
 
-/// It registers each file once for each of its subjects.
+/// It registers each import once.
 pub struct Registration<'a> {
     registry: &'a Registry,
     /// The subjects of the files in a tree.
     subjects: BTreeMap<PathBuf, String>,
     /// The file for which each subject is used.
     owners: BTreeMap<String, PathBuf>,
-    done: BTreeMap<(String, PathBuf), Entry>,
+    /// The subjects that the registry had before. They are asked for at the first import outside the tree.
+    existing: Option<Vec<String>>,
+    done: BTreeMap<Link<PathBuf>, Reference>,
 }
 
 impl Registry {
     pub async fn register(&self, subject: &str, file: &SchemaFile) -> Result<Entry, Failure> {
-        Registration::new(self, &Tree { by_subject: BTreeMap::new() }).register(subject, file).await
+        Registration::new(self, &Tree::default()).register(subject, file).await
     }
 }
 
@@ -31,46 +34,83 @@ impl<'a> Registration<'a> {
         let pairs =
             tree.by_subject.iter().map(|(subject, file)| (subject.clone(), file.path().to_owned()));
         let subjects = pairs.clone().map(|(subject, path)| (path, subject)).collect();
-        Registration { registry, subjects, owners: pairs.collect(), done: BTreeMap::new() }
+        Registration {
+            registry,
+            subjects,
+            owners: pairs.collect(),
+            existing: None,
+            done: BTreeMap::new(),
+        }
     }
 
     pub async fn register(&mut self, subject: &str, file: &SchemaFile) -> Result<Entry, Failure> {
         self.owners.insert(subject.to_owned(), file.path().to_owned());
-        self.with_imports(subject, &file.stored).await
+        let body = self.body_of(&file.stored).await?;
+        self.registry.register_body(subject, &body).await
     }
 
-    async fn with_imports(&mut self, subject: &str, file: &Stored) -> Result<Entry, Failure> {
-        let key = (subject.to_owned(), file.path.clone());
-        if let Some(entry) = self.done.get(&key) {
-            return Ok(entry.clone());
-        }
+    /// Registers the imports of a file, and returns the request for the file itself.
+    async fn body_of(&mut self, file: &Stored) -> Result<Value, Failure> {
         let mut references = Vec::new();
         for Link { name, target } in &file.references {
-            let subject = self.subject_of_import(name, target);
-            let entry = Box::pin(self.with_imports(&subject, target)).await?;
-            references.push(Reference {
-                name: name.clone(),
-                subject,
-                version: entry.version.unwrap_or(-1),
-            });
+            references.push(Box::pin(self.reference(name, target)).await?);
         }
-        let entry =
-            self.registry.register_text(subject, file.format, &file.text, references).await?;
-        self.done.insert(key, entry.clone());
-        Ok(entry)
+        Ok(json!({"schemaType": file.format, "schema": file.text, "references": references}))
     }
 
-    /// An import outside the tree becomes a subject of its name, as with Confluent's serializers. If another
-    /// file has that subject, it gets the shortest free end of its path.
-    fn subject_of_import(&mut self, name: &str, Stored { path, .. }: &Stored) -> String {
-        if let Some(subject) = self.subjects.get(path) {
-            return subject.clone();
+    async fn reference(&mut self, name: &str, file: &Stored) -> Result<Reference, Failure> {
+        let link = Link { name: name.to_owned(), target: file.path.clone() };
+        if let Some(reference) = self.done.get(&link) {
+            return Ok(reference.clone());
         }
-        let ends = path.ancestors().skip(2).filter_map(|root| path.strip_prefix(root).ok());
-        let mut subjects =
-            [name.to_owned()].into_iter().chain(ends.map(|end| end.display().to_string()));
-        let free = subjects
-            .find(|subject| self.owners.entry(subject.clone()).or_insert(path.clone()) == path);
-        free.unwrap_or_else(|| path.display().to_string())
+        let body = self.body_of(file).await?;
+        let subject = match self.subjects.get(&file.path) {
+            Some(subject) => subject.clone(),
+            None => self.subject_of_import(&link, &body).await?,
+        };
+        self.owners.entry(subject.clone()).or_insert(file.path.clone());
+        let entry = self.registry.register_body(&subject, &body).await.map_err(|failure| {
+            if self.subjects.contains_key(&file.path) || !self.exists(&subject) {
+                return failure;
+            }
+            failure.next(format!(
+                "it is the import '{}'. If the subject is of another file with that name, first run 'kraft schemas register DIR' for a directory that has both",
+                shown(&file.path)
+            ))
+        })?;
+        let reference =
+            Reference { name: name.to_owned(), subject, version: entry.version.unwrap_or(-1) };
+        self.done.insert(link, reference.clone());
+        Ok(reference)
+    }
+
+    fn exists(&self, subject: &String) -> bool {
+        self.existing.as_ref().is_some_and(|sorted| sorted.binary_search(subject).is_ok())
+    }
+
+    /// An import becomes a subject of its name, as with Confluent's serializers. It gets an end of its path
+    /// if a tree has registered it so, or if another file has that name.
+    async fn subject_of_import(
+        &mut self,
+        Link { name, target }: &Link<PathBuf>,
+        body: &Value,
+    ) -> Result<String, Failure> {
+        if self.existing.is_none() {
+            // A user may lack the permission to list subjects. Any other failure shows again at the next request.
+            self.existing = Some(self.registry.subjects().await.unwrap_or_default());
+        }
+        let ends = target.ancestors().skip(1).filter_map(|root| target.strip_prefix(root).ok());
+        let ends = Vec::from_iter(ends.map(|end| end.display().to_string()));
+        for subject in ends.iter().rev().chain([name]).filter(|subject| self.exists(subject)) {
+            if self.registry.look_up(subject, body).await?.is_some() {
+                return Ok(subject.clone());
+            }
+        }
+        let with_directory = ends.iter().skip(1);
+        let of_tree = with_directory.clone().rev().filter(|subject| self.exists(subject));
+        let mut subjects = of_tree.chain([name]).chain(with_directory);
+        let free =
+            subjects.find(|subject| self.owners.get(*subject).is_none_or(|owner| owner == target));
+        Ok(free.unwrap_or(name).clone())
     }
 }

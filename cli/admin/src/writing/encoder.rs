@@ -5,7 +5,7 @@ use std::path::Path;
 
 use kraft_formats::records::FileRecord;
 use kraft_isolation::{Error, Payloads, Schema};
-use kraft_output::Failure;
+use kraft_output::{Failure, notice};
 use kraft_schemas::Format;
 use kraft_schemas::wire::framed;
 
@@ -106,6 +106,13 @@ impl Encoder {
         if message.is_some() && schema.format() != Format::Protobuf {
             let why = format!("it is for Protobuf, and '{source}' is {}", schema.format().name());
             return Err(Failure::new("cannot use --message").because(why).next("leave it out"));
+        }
+        if message.is_none()
+            && let Some(other) = schema.further_record_types().unwrap_or_default().first()
+        {
+            notice(&format!(
+                "warning: each value is written as the first message of its schema; choose one with --message, such as {other}"
+            ));
         }
         self.parts[1] = Some(Part { name: "value", id, schema, message });
         Ok(())

@@ -130,6 +130,9 @@ impl ProduceArgs {
             }
             return Ok(Source::Generated(count));
         }
+        if self.schemas.key_schema.is_some() && !(self.json || self.csv || self.form.has_keys()) {
+            notice("warning: --key-schema has no effect without --key or --key-separator");
+        }
         let file = self.file.as_deref().filter(|path| path.as_os_str() != "-");
         let reader =
             RecordReader::open(file, self.syntax(), Purpose::Produce, cannot_produce(&self.topic))?;

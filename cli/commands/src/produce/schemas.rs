@@ -15,7 +15,7 @@ pub(super) struct SchemaArgs {
     pub schema: Option<String>,
     /// As --schema, but for the keys. A file is registered as TOPIC-key
     #[arg(long, value_name = "FILE|SUBJECT")]
-    key_schema: Option<String>,
+    pub key_schema: Option<String>,
     /// The values' message in a Protobuf schema [default: the first]
     #[arg(long, value_name = "NAME", requires = "schema")]
     message: Option<String>,

@@ -1,8 +1,10 @@
 //! `kraft schemas check`: may a file, or each file of a directory, follow its earlier versions?
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use kraft_admin::registry::{Compatibility, Registry, Schema, SchemaFile, shown, topic_subject};
+use kraft_admin::registry::{
+    Compatibility, Registry, Schema, SchemaFile, SchemaFiles, shown, topic_subject,
+};
 use kraft_output::{Failure, OutputArgs, counted, notice, visible};
 use kraft_schemas::{Format, Level, Policy};
 use serde::Serialize;
@@ -103,14 +105,16 @@ impl CheckArgs {
             Some(registry) => self.history_in(&registry, &subject).await?,
             None => {
                 let relevant = self.level.unwrap_or_default().relevant(&self.against);
-                let earlier: Vec<_> =
-                    relevant.iter().map(|path| files.read(path)).collect::<Result<_, _>>()?;
+                let earlier: Vec<_> = relevant
+                    .iter()
+                    .map(|path| self.read_earlier(path, &files, SchemaFiles::read))
+                    .collect::<Result<_, _>>()?;
                 History { is_empty: false, ..self.history_of(earlier.iter().collect()) }
             }
         };
         if history.is_empty && self.subject.is_none() && !self.require_subject {
             return Err(Failure::new(format!("the registry has no subject '{subject}'"))
-                .next("name the subject with --subject; it may be a new one"));
+                .next("name the subject with --subject; it may be a new one, or one that 'kraft schemas list' shows"));
         }
         self.compare(&new, &subject, history)
     }
@@ -120,10 +124,14 @@ impl CheckArgs {
             return Err(Failure::usage("--subject is for one file, and not for a directory")
                 .next("choose the subjects with --subject-names"));
         }
-        let tree = self.tree.read(&self.file)?;
+        let mut files = self.tree.includes.files()?.avoiding(&self.against);
+        let tree = self.tree.read(&mut files, &self.file)?;
         self.warn_of_idle_policy(tree.by_subject.values());
-        let earlier: Vec<_> =
-            self.against.iter().map(|dir| self.tree.read(dir)).collect::<Result<_, _>>()?;
+        let earlier: Vec<_> = self
+            .against
+            .iter()
+            .map(|dir| self.read_earlier(dir, &files, |old, dir| self.tree.read(old, dir)))
+            .collect::<Result<_, _>>()?;
         for (subject, file) in earlier.last().into_iter().flat_map(|last| &last.by_subject) {
             if !tree.by_subject.contains_key(subject) {
                 notice(&visible(&format!(
@@ -137,7 +145,7 @@ impl CheckArgs {
             let history = match &registry {
                 Some(registry) => self.history_in(registry, subject).await?,
                 None => self.history_of(
-                    earlier.iter().filter_map(|old| old.by_subject.get(subject)).collect(),
+                    earlier.iter().filter_map(|old| old.counterpart(&tree, subject)).collect(),
                 ),
             };
             let result = self.compare(file, subject, history)?;
@@ -148,6 +156,30 @@ impl CheckArgs {
             });
         }
         Ok(CheckedTree { compatible: schemas.iter().all(|file| file.result.compatible), schemas })
+    }
+
+    /// Reads an earlier version with its own imports. A change of one that it shares with the `new` files cannot be seen.
+    fn read_earlier<T>(
+        &self,
+        path: &Path,
+        new: &SchemaFiles,
+        read: impl Fn(&mut SchemaFiles, &Path) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        let includes = self.tree.includes.include.iter();
+        let includes = Vec::from_iter(
+            includes.map(|dir| earlier_include(dir, &self.file, path).unwrap_or(dir.clone())),
+        );
+        let mut files = SchemaFiles::new(&includes)?.avoiding(std::slice::from_ref(&self.file));
+        let earlier = read(&mut files, path)?;
+        let shared = &files.used() & &new.used();
+        if let Some(first) = shared.first().filter(|_| path != self.file) {
+            notice(&visible(&format!(
+                "warning: both versions import the same {}, such as '{}', so a change there is not compared",
+                counted(shared.len(), "file"),
+                shown(first)
+            )));
+        }
+        Ok(earlier)
     }
 
     fn warn_of_idle_policy<'a>(&self, files: impl IntoIterator<Item = &'a SchemaFile>) {
@@ -222,6 +254,18 @@ impl CheckArgs {
             problems,
         })
     }
+}
+
+/// The directory that lies to the `old` schema as `include` does to the `new` one: `old/lib` for `new/lib`.
+fn earlier_include(include: &Path, new: &Path, old: &Path) -> Option<PathBuf> {
+    let [include, new, old] = [include, new, old].map(|path| path.canonicalize().ok());
+    let (include, new, old) = (include?, new?, old?);
+    // Only what lies within the two checkouts corresponds, and their paths end alike.
+    let alike = new.iter().rev().zip(old.iter().rev()).take_while(|(new, old)| new == old).count();
+    let mut pairs = new.ancestors().zip(old.ancestors()).take(alike + 1);
+    pairs
+        .find_map(|(new, old)| Some(old.join(include.strip_prefix(new).ok()?)))
+        .filter(|dir| dir.is_dir())
 }
 
 fn file_text(Checked { compatible, level, checked, problems, .. }: &Checked) -> String {

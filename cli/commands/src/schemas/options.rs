@@ -68,15 +68,15 @@ impl IncludeArgs {
 #[derive(Debug, clap::Args)]
 pub(super) struct TreeArgs {
     #[command(flatten)]
-    includes: IncludeArgs,
+    pub includes: IncludeArgs,
     /// How the files of a directory get their subjects [default: record]
     #[arg(long, value_enum, value_name = "HOW")]
     subject_names: Option<SubjectNames>,
 }
 
 impl TreeArgs {
-    pub(super) fn read(&self, dir: &Path) -> Result<Tree, Failure> {
-        self.includes.files()?.read_tree(dir, self.subject_names.unwrap_or_default())
+    pub(super) fn read(&self, files: &mut SchemaFiles, dir: &Path) -> Result<Tree, Failure> {
+        files.read_tree(dir, self.subject_names.unwrap_or_default())
     }
 
     pub(super) fn for_single_files(&self) -> Result<SchemaFiles, Failure> {

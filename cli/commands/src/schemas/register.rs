@@ -41,7 +41,7 @@ impl RegisterArgs {
 
     /// It ends at the first schema that the registry refuses, and prints those before it.
     async fn register_tree(&self, registry: &Registry, output: OutputArgs) -> Result<(), Failure> {
-        let tree = self.tree.read(Path::new(&self.subject))?;
+        let tree = self.tree.read(&mut self.tree.includes.files()?, Path::new(&self.subject))?;
         let mut registration = Registration::new(registry, &tree);
         let mut entries = Vec::new();
         let mut lines = Vec::new();
@@ -57,7 +57,7 @@ impl RegisterArgs {
                     let _ = failure.printed();
                     let all = counted(tree.by_subject.len(), "schema");
                     result = Err(Failure::new(format!("only {} of {all} and their imports are registered", entries.len()))
-                        .next("repeat the command when that is mended; 'kraft schemas check DIR' lists all incompatible schemas"));
+                        .next("repeat the command when that is mended; 'kraft schemas check DIR' lists the incompatible schemas of a directory"));
                     break;
                 }
             }

@@ -89,6 +89,10 @@ impl LineForm {
         Ok(self.with_options(line, key, value))
     }
 
+    pub fn has_keys(&self) -> bool {
+        self.key.is_some() || self.key_separator.is_some()
+    }
+
     fn separator(&self) -> Option<&[u8]> {
         self.key_separator.as_ref().map(|separator| &separator.0[..])
     }

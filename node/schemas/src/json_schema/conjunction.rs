@@ -80,7 +80,10 @@ impl<'a> Conjunction<'a> {
     }
 
     pub(super) fn allows_nothing(&self) -> bool {
-        self.nodes().any(Node::allows_nothing)
+        let forbids_anything = |node: &Node| {
+            node.child(&Edge::Not).is_some_and(|id| self.schema.graph[id].allows_anything())
+        };
+        self.nodes().any(|node| node.allows_nothing() || forbids_anything(node))
     }
 
     pub(super) fn allows_anything(&self) -> bool {

@@ -15,6 +15,7 @@ mod address;
 mod bundle;
 mod compatibility;
 mod conjunction;
+mod dialects;
 mod generate;
 mod graph;
 mod keywords;

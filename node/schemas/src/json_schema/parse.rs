@@ -85,7 +85,7 @@ impl JsonSchema {
                 };
                 let pointer = &node.location.pointer;
                 warnings.push(format!(
-                    "{pointer}/{keyword} has no effect: the draft in \"$schema\" {cause}"
+                    "{pointer}/{keyword} has no effect: its draft of JSON Schema {cause}"
                 ));
             }
         }

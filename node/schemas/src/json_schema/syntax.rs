@@ -60,10 +60,12 @@ impl<'a> Keywords<'a> {
         self.json.has(keyword) && self.draft.is_known_keyword(keyword) && !is_beside_reference
     }
 
-    /// The keywords that would limit a value in another draft. A `type` beside a `$ref` only repeats its target.
+    /// The keywords that would limit a value in another draft, or in OpenAPI. A `type` beside a `$ref` only repeats its target.
     pub(super) fn ignored(self) -> impl Iterator<Item = &'a str> {
         let limits = |name: &&str| {
-            [ASSERTIONS, WITH_SCHEMAS, WITH_NAMED_SCHEMAS].iter().any(|names| names.contains(name))
+            [ASSERTIONS, &["nullable"], WITH_SCHEMAS, WITH_NAMED_SCHEMAS]
+                .iter()
+                .any(|names| names.contains(name))
                 && !["$defs", "definitions", "type"].contains(name)
         };
         let names = self.json.members().iter().map(|member| member.name.as_str());

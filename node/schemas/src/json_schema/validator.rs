@@ -11,9 +11,11 @@ use jsonschema::uri::pointer_reference;
 use jsonschema::{Draft, PatternCache, Registry, ValidationError};
 use serde_json::{Map, Value, json};
 
+use super::address::escape_step;
+use super::dialects::in_strict_syntax;
 use super::graph::{Graph, Node, NodeId, Reference};
 use super::keywords::Side;
-use crate::json::{Json, brief};
+use crate::json::{Json, brief, steps};
 use crate::problem::Problem;
 
 /// The library can quote a whole schema in an error.
@@ -93,7 +95,7 @@ impl Patterns {
     pub(super) fn matches(&self, pattern: &str, text: &str) -> Result<bool, Problem> {
         let compile = || {
             let options = jsonschema::options().with_pattern_cache(self.of_library.clone());
-            options.build(&json!({"pattern": pattern})).map_err(unusable)
+            options.build(&json!({"pattern": in_strict_syntax(pattern)})).map_err(unusable)
         };
         let mut single = self.single.borrow_mut();
         let compiled = single.entry(pattern.to_owned()).or_insert_with(compile);
@@ -115,6 +117,7 @@ fn compile(
             prepare(graph, NodeId(index), keywords);
         }
     }
+    documents.iter_mut().for_each(respell_pattern_properties);
     let named =
         documents.iter().enumerate().map(|(index, json)| (address_of_document(index), json));
     let registry = Registry::new().extend(named).and_then(|all| all.prepare()).map_err(unusable)?;
@@ -136,7 +139,26 @@ fn address_of_document(index: usize) -> String {
 }
 
 fn address_of(node: &Node) -> String {
-    address_of_document(node.location.document) + &pointer_reference(&node.location.pointer)
+    let mut pointer = String::new();
+    for step in steps(&node.location.pointer) {
+        let step =
+            if pointer.ends_with("/patternProperties") { in_strict_syntax(&step) } else { step };
+        pointer += &format!("/{}", escape_step(&step));
+    }
+    address_of_document(node.location.document) + &pointer_reference(&pointer)
+}
+
+/// This comes last, because it changes the pointers of the nodes, as [`address_of`] expects.
+fn respell_pattern_properties(json: &mut Value) {
+    if let Some(Value::Object(by_pattern)) = json.get_mut("patternProperties") {
+        let written = std::mem::take(by_pattern).into_iter();
+        by_pattern.extend(written.map(|(pattern, schema)| (in_strict_syntax(&pattern), schema)));
+    }
+    match json {
+        Value::Array(items) => items.iter_mut().for_each(respell_pattern_properties),
+        Value::Object(members) => members.values_mut().for_each(respell_pattern_properties),
+        _ => {}
+    }
 }
 
 fn address_of_resource(graph: &Graph, id: NodeId) -> String {
@@ -177,6 +199,9 @@ fn prepare(graph: &Graph, id: NodeId, keywords: &mut Map<String, Value>) {
             }
             _ => address_of(&graph[*target]),
         };
+    }
+    if let Some(Value::String(pattern)) = keywords.get_mut("pattern") {
+        *pattern = in_strict_syntax(pattern);
     }
     for side in Side::BOTH {
         respell_exclusive_bound(keywords, side, node.draft);

@@ -89,6 +89,8 @@ impl Editor<'_> {
         let mut content = field.content;
         Ok(match (parent.full_name().strip_prefix("google.protobuf."), field.number, kind) {
             (_, _, Kind::Message(inner)) => self.message(inner, content)?,
+            // The precision and the scale belong to the column.
+            (_, 2.., _) if parent.full_name() == "confluent.type.Decimal" => content.to_vec(),
             (_, 1, _) if parent.is_map_entry() => self.scalar(Role::Name, kind, content),
             (Some("Any"), 1, _) => self.scalar(Role::Description, kind, content),
             (Some("Any"), ..) if !content.is_empty() => match message_at(label, parent) {

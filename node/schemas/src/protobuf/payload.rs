@@ -3,10 +3,13 @@
 //! The JSON is meant for people. It has the field names of the `.proto` file, numbers for integers of
 //! 64 bits, and also the fields that have their default value.
 
+use std::collections::BTreeSet;
+
 use prost_reflect::{Cardinality, DynamicMessage, MessageDescriptor, ReflectMessage, Value};
 
 use super::decode::decode;
 use super::encode::encode;
+use super::fields::value_kind;
 use super::parse::Protobuf;
 use crate::json::Json;
 use crate::problem::{Problem, wrong};
@@ -19,6 +22,23 @@ struct Body<'a> {
 }
 
 impl Protobuf {
+    /// The outermost messages behind the first that are no part of another one.
+    pub(crate) fn further_record_types(&self) -> Vec<String> {
+        let mut parts = BTreeSet::new();
+        for message in self.file.parent_pool().all_messages() {
+            for kind in message.fields().map(|field| value_kind(&field)) {
+                parts.extend(
+                    kind.as_message()
+                        .filter(|part| **part != message)
+                        .map(|part| part.full_name().to_owned()),
+                );
+            }
+        }
+        let whole =
+            self.file.messages().skip(1).filter(|message| !parts.contains(message.full_name()));
+        whole.map(|message| message.name().to_owned()).collect()
+    }
+
     pub(crate) fn validate(&self, framed: &Framed<'_>) -> Result<(), Problem> {
         let Body { message, bytes } = self.body_of(framed)?;
         validate(&message, bytes)

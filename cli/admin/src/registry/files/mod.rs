@@ -72,6 +72,18 @@ impl SchemaFiles {
         Ok(SchemaFiles { search: Search::new(includes)?, stored: BTreeMap::new() })
     }
 
+    /// No import is searched for in these directories, which have other versions of the schemas.
+    #[must_use]
+    pub fn avoiding(mut self, dirs: &[PathBuf]) -> SchemaFiles {
+        self.search.avoided = dirs.iter().filter_map(|dir| dir.canonicalize().ok()).collect();
+        self
+    }
+
+    /// The files that were read as schemas or as their imports.
+    pub fn used(&self) -> BTreeSet<PathBuf> {
+        self.stored.keys().cloned().collect()
+    }
+
     pub fn read(&mut self, given: &Path) -> Result<SchemaFile, Failure> {
         if given.is_dir() {
             return Err(wrong(given, "it is a directory").next(

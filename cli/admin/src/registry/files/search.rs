@@ -20,6 +20,8 @@ pub(super) struct Search {
     pub texts: Texts,
     /// The directory whose schemas are all read, if there is one.
     pub tree: Option<PathBuf>,
+    /// These directories have other versions of the schemas, so the search does not look into them.
+    pub avoided: Vec<PathBuf>,
     includes: Vec<PathBuf>,
     indexes: BTreeMap<(PathBuf, &'static str), Rc<Index>>,
     links: BTreeMap<PathBuf, Vec<Link<PathBuf>>>,
@@ -55,6 +57,7 @@ impl Search {
         Ok(Search {
             texts: Texts::default(),
             tree: None,
+            avoided: Vec::new(),
             includes,
             indexes: BTreeMap::new(),
             links: BTreeMap::new(),
@@ -182,7 +185,10 @@ impl Search {
                         .cloned(),
                 );
             }
-            found.retain(|file| file != wanted.importer);
+            let is_avoided = |file: &Path| {
+                self.avoided.iter().any(|dir| file.starts_with(dir) && !wanted.dir.starts_with(dir))
+            };
+            found.retain(|file| file != wanted.importer && !is_avoided(file));
             prefer(&mut found, |file| self.includes.iter().any(|root| file.starts_with(root)));
             prefer(&mut found, |file| file.parent() == Some(wanted.dir));
             if !found.is_empty() {

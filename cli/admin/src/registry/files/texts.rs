@@ -121,7 +121,8 @@ fn format_of(path: &Path, text: &str, json: Option<&Value>) -> Format {
 
 fn is_avro(json: &Value) -> bool {
     let is_definition = |json: &Value| {
-        ["record", "error", "enum", "fixed", "map"].iter().any(|name| json["type"] == *name)
+        ["record", "enum", "fixed", "map"].iter().any(|name| json["type"] == *name)
+            || json["type"] == "error" && json["fields"].is_array()
     };
     is_definition(json)
         || json.as_array().is_some_and(|branches| branches.iter().any(is_definition))

@@ -21,8 +21,24 @@ pub enum SubjectNames {
     Path,
 }
 
+/// A notice names so many of the files that are left out.
+const NAMED_FILES: usize = 10;
+
+#[derive(Default)]
 pub struct Tree {
+    pub root: PathBuf,
     pub by_subject: BTreeMap<String, SchemaFile>,
+}
+
+impl Tree {
+    /// The file with this subject, or else the one that lies where the `other` tree has it.
+    pub fn counterpart(&self, other: &Tree, subject: &str) -> Option<&SchemaFile> {
+        self.by_subject.get(subject).or_else(|| {
+            let path =
+                self.root.join(other.by_subject[subject].path().strip_prefix(&other.root).ok()?);
+            self.by_subject.values().find(|file| file.path() == path)
+        })
+    }
 }
 
 /// The subject that Confluent's serializers use for the topic with the name of this file.
@@ -64,11 +80,12 @@ impl SchemaFiles {
         let imported = files.iter().flat_map(|(_, file)| &file.stored.references);
         let imported = BTreeSet::from_iter(imported.map(|link| link.target.path.clone()));
         left_out.retain(|path| !imported.contains(path));
-        if let Some(first) = left_out.first() {
+        if !left_out.is_empty() {
+            let names = Vec::from_iter(left_out.iter().take(NAMED_FILES).map(|path| shown(path)));
             let count = counted(left_out.len(), "file");
             notice(&visible(&format!(
-                "left out {count} with JSON that is no schema, such as '{}'",
-                shown(first)
+                "left out {count} with JSON that is no schema, such as {}",
+                names.join(", ")
             )));
         }
         if !faults.is_empty() {
@@ -96,7 +113,7 @@ impl SchemaFiles {
             }
             by_subject.insert(subject, file);
         }
-        Ok(Tree { by_subject })
+        Ok(Tree { root, by_subject })
     }
 
     fn subject_of(

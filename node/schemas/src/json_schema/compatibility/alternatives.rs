@@ -9,6 +9,7 @@ use super::goal::{Aspect, Pair, Rule, Tolerance};
 use crate::json::Json;
 use crate::json_schema::conjunction::{Choice, Conjunction};
 use crate::json_schema::graph::{Edge, Node, NodeId};
+use crate::problem::Problem;
 
 /// Something that two versions of one alternative probably share. The surest kind comes first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -78,6 +79,21 @@ impl Pair<'_> {
             }
             None => each(self.mode),
         }
+    }
+
+    /// A `oneOf` may take the place of an `anyOf` only if no written value fits two of its alternatives.
+    pub(super) fn exclusiveness(&self, edge: &Edge) -> Result<Rule, Problem> {
+        let is_written = |edge: Edge| self.written.choices().any(|choice| choice.edge == edge);
+        let mut possible = 0;
+        if *edge == Edge::OneOf && is_written(Edge::AnyOf) && !is_written(Edge::OneOf) {
+            for alternative in self.node.children(edge) {
+                possible += usize::from(!self.never_fits(*alternative)?);
+            }
+        }
+        Ok(Rule::unless(
+            possible > 1,
+            "the reader's oneOf refuses what fits two alternatives of the writer's anyOf",
+        ))
     }
 
     pub(super) fn each_alternative(&self, edge: &Edge) -> Rule {

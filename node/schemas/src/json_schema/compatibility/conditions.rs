@@ -60,7 +60,7 @@ impl Pair<'_> {
 
     /// Whether no written value fits this node of the reader, by its type or by one property. That is so
     /// for the `if` of a new event type.
-    fn never_fits(&self, node: NodeId) -> Result<bool, Problem> {
+    pub(super) fn never_fits(&self, node: NodeId) -> Result<bool, Problem> {
         let wanted = self.reader.all_of([node]);
         let Some(written_type) = self.written_type() else { return Ok(wanted.allows_nothing()) };
         let overlaps =

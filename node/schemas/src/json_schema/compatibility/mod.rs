@@ -103,7 +103,9 @@ impl Pair<'_> {
         }
         let rule = match aspect {
             Aspect::Whole | Aspect::Plain => self.plain()?,
-            Aspect::Choice(edge) => self.choice(edge, resemblances),
+            Aspect::Choice(edge) => {
+                Rule::All(vec![self.choice(edge, resemblances), self.exclusiveness(edge)?])
+            }
             Aspect::EachAlternative(edge) => return Ok(self.each_alternative(edge)),
             Aspect::Condition => self.condition()?,
         };

@@ -62,16 +62,27 @@ impl Pair<'_> {
         {
             return wrong("only the reader demands unique items");
         }
-        if may_be(written_type, "number") { self.compare_numbers() } else { Ok(()) }
+        if may_be(written_type, "number") {
+            self.compare_numbers(written_type == Some("integer"))
+        } else {
+            Ok(())
+        }
     }
 
-    fn compare_numbers(&self) -> Result<(), Problem> {
+    fn compare_numbers(&self, are_integers: bool) -> Result<(), Problem> {
         let reader = &self.node.assertions;
         // No bound at all is less than any bound.
-        if Side::BOTH.iter().any(|side| side.bound(reader) > self.written.bound(*side)) {
+        let is_stricter = |side: Side| match (side.bound(reader), self.written.bound(side)) {
+            (Some(read), Some(written)) if are_integers => {
+                read.least_integer() > written.least_integer()
+            }
+            (read, written) => read > written,
+        };
+        if Side::BOTH.into_iter().any(is_stricter) {
             return wrong("the reader has a stricter minimum or maximum");
         }
-        let mut written_steps = self.written.assertions().filter_map(multiple_of);
+        let mut written_steps =
+            self.written.assertions().filter_map(multiple_of).chain(are_integers.then_some(1.0));
         if multiple_of(reader)
             .is_some_and(|read| !written_steps.any(|written| is_multiple(written, read)))
         {

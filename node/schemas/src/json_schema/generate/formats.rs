@@ -25,7 +25,7 @@ pub(super) fn spellings(format: &str, random: &mut Rng) -> Vec<String> {
         "time" => with_zones(time),
         "date" => vec![date.to_owned()],
         "duration" => vec![format!("PT{number}M"), format!("P{number}D")],
-        "uuid" | "guid" => {
+        "uuid" | "uuid4" | "guid" => {
             let uuid = samples::uuid(random);
             vec![uuid.clone(), uuid.to_uppercase()]
         }
@@ -33,7 +33,7 @@ pub(super) fn spellings(format: &str, random: &mut Rng) -> Vec<String> {
             vec![format!("{word}@example.com"), format!("{}@a.test", &word[..2])]
         }
         "hostname" | "idn-hostname" => vec![format!("{word}.example.com"), word],
-        "ipv4" | "ip-address" => vec![format!("192.0.2.{number}")],
+        "ipv4" | "ip-address" | "ipvanyaddress" => vec![format!("192.0.2.{number}")],
         "ipv6" => vec![
             format!("2001:db8::{number:x}"),
             format!("2001:0db8:0000:0000:0000:0000:0000:{number:04x}"),

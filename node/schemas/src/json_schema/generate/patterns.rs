@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use fastrand::Rng;
-use regex_syntax::hir::{Class, Hir, HirKind, Repetition};
+use regex_syntax::hir::{Class, Hir, HirKind, Look, Repetition};
 
-use crate::samples::LONGEST;
+use crate::json_schema::dialects::in_strict_syntax;
+use crate::samples::{LONGEST, word};
 
 /// A repetition has up to so many more rounds than it must.
 const USUAL_EXTRA: usize = 8;
@@ -25,7 +26,7 @@ struct Sample<'a> {
 
 impl Sampler {
     pub(super) fn of(pattern: &str) -> Option<Sampler> {
-        let regular = regular_part(pattern);
+        let regular = regular_part(&in_strict_syntax(pattern));
         regex_syntax::parse(&jsonschema_regex::to_standard_regex(&regular).ok()?).ok().map(Sampler)
     }
 
@@ -35,7 +36,18 @@ impl Sampler {
         let mut sample =
             Sample { random, text: String::new(), spare, groups: BTreeMap::new(), steps: 0 };
         sample.add(&self.0);
-        sample.text
+        // A pattern such as `^https://` or `@example$` is only one end of a value.
+        let whole = self.0.properties();
+        match (
+            whole.look_set_prefix().contains(Look::Start),
+            whole.look_set_suffix().contains(Look::End),
+        ) {
+            _ if length > 0 => sample.text,
+            (true, false) => sample.text + &word(random),
+            (false, true) => word(sample.random) + &sample.text,
+            _ if whole.is_literal() => word(sample.random) + &sample.text + &word(random),
+            _ => sample.text,
+        }
     }
 }
 

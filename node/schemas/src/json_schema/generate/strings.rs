@@ -45,8 +45,9 @@ pub(super) fn string(
         return Ok(text);
     };
     for number in 0..SAMPLES {
-        // Every second sample aims at a length, in case the usual repetitions miss it.
-        text = sampler.sample(if number % 2 == 0 { 0 } else { length }, random);
+        // Every second sample aims at a length, in case the usual repetitions miss it. Later attempts begin with that.
+        text = sampler
+            .sample(if (number + attempt / 4).is_multiple_of(2) { 0 } else { length }, random);
         let missing = lengths.start().min(&length).saturating_sub(text.chars().count());
         text += &samples::word_of_length(random, missing);
         if fits(&text)? {

@@ -56,7 +56,11 @@ impl JsonSchema {
         let Token { pointer, leaf, .. } = token;
         let mut preferred = change.preferred.iter().cloned();
         // A name has no schema of its own, and neither has a value that a repeated name hides.
-        if leaf.role == Role::Name || record.at(pointer) != Some(&leaf.value.to_json()) {
+        // A stored schema that cannot be compiled must not keep its records from being masked.
+        if leaf.role == Role::Name
+            || self.validator_of_nodes(Formats::Ignored).is_err()
+            || record.at(pointer) != Some(&leaf.value.to_json())
+        {
             return Ok(preferred.find(accepts));
         }
         let mut random = Rng::with_seed(change.seed.unwrap_or_default());

@@ -209,3 +209,20 @@ fn what_cannot_be_compared_is_not_called_incompatible() {
     let (old, new) = (schema(&json!({"const": "a"})), schema(&json!({"pattern": "("})));
     assert!(Level::default().problems(Policy::Strict, &new, &old, "old").is_err());
 }
+
+#[test]
+fn other_spellings_of_the_same_values_are_compatible() {
+    let either =
+        |keyword, other| format!(r#""{keyword}": [{{"type": "integer"}}, {{"type": "{other}"}}]"#);
+    check_changes(
+        Format::Json,
+        "{%}",
+        &[
+            (r#""type": "integer", "exclusiveMinimum": 0"#, r#""minimum": 1, "multipleOf": 1"#, ""),
+            (r#""type": "number", "exclusiveMinimum": 0"#, r#""minimum": 1"#, "stricter"),
+            (r#""anyOf": [{"not": {}}, {"type": "string"}]"#, r#""type": "string""#, ""),
+            (&either("anyOf", "null"), &either("oneOf", "null"), ""),
+            (&either("anyOf", "number"), &either("oneOf", "number"), "fits two alternatives"),
+        ],
+    );
+}

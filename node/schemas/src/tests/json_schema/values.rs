@@ -34,6 +34,8 @@ fn values_are_checked_by_the_draft_of_their_schema() {
             "[null]",
             "[1]",
         ),
+        (json!({"pattern": r"^[\w-\.]+@[.-\d]{2,4}$"}), r#""a-b@1-.""#, r#""a,b@11""#),
+        (json!({"pattern": r"^{\p{L}+}\Q.*\E\Z"}), r#""{a}.*""#, r#""{a}""#),
         // These break their meta-schemas, but what they mean is clear.
         (json!({"minimum": 1, "exclusiveMinimum": true, "description": null}), "2", "1"),
         (json!({"$schema": DRAFT_4, "exclusiveMaximum": 2, "required": []}), "1", "2"),
@@ -92,6 +94,8 @@ fn generated_values_follow_patterns_bounds_and_conditions_and_differ() {
         json!({"type": "object", "patternProperties": {"^x-[a-z]+$": {}}, "additionalProperties": false, "minProperties": 5}),
         json!({"type": "array", "items": {"enum": [1, 2, 3, 4, 5]}, "uniqueItems": true, "minItems": 5}),
         json!({"required": ["k"], "properties": {"k": {"enum": [1, 2, 3]}}, "allOf": ([1, 2, 3].map(branch))}),
+        json!({"type": "string", "format": "email", "pattern": r"@example\.org$"}),
+        json!({"patternProperties": {r"^[\w-/]+$": {"type": "null"}}, "additionalProperties": false, "minProperties": 1}),
         json!({"anyOf": [pair, pair, {"type": "integer"}]}),
     ] {
         assert!(generated(&text).len() > 10, "{text}");
