@@ -324,3 +324,9 @@ pub fn producer_id(address: SocketAddr) -> io::Result<i64> {
         Err(invalid(format!("InitProducerId: error {}", response.error_code)))
     }
 }
+
+/// Shows that the metadata can be changed. Each attempt has a new name, because one that has timed out may still take effect.
+pub fn create_some_topic(address: SocketAddr) -> Option<String> {
+    let name = format!("some-{}", fastrand::u64(..));
+    (create_topic(address, &name, 1, 1, &[]).ok()? == 0).then_some(name)
+}

@@ -40,8 +40,12 @@ fn records_are_written_and_read_and_their_group_is_described() {
     let produce = ["kafka-console-producer", "--topic", "console", "--property", "parse.key=true"];
     shared().feed(&[&produce[..], &["--property", "key.separator=:"]].concat(), b"a:1\nb:2\n");
     let consume = "kafka-console-consumer --topic console --from-beginning --timeout-ms 1000";
-    assert_eq!(tool(consume), "1\n2\n");
-    assert_eq!(tool(&format!("{consume} --property print.key=true")), "a\t1\nb\t2\n");
+    // On a busy machine the time can be over before the first response.
+    let read = |command: &str| {
+        eventually("records arrive in time", || Some(tool(command)).filter(|text| !text.is_empty()))
+    };
+    assert_eq!(read(consume), "1\n2\n");
+    assert_eq!(read(&format!("{consume} --property print.key=true")), "a\t1\nb\t2\n");
     tool("kafka-console-consumer --topic console --from-beginning --timeout-ms 2000 --group tools");
     assert!(tool("kafka-consumer-groups --list").lines().any(|name| name == "tools"));
     let described = tool("kafka-consumer-groups --describe --group tools");

@@ -121,6 +121,10 @@ impl Story {
             eventually(&format!("node {} has flushed {name}", node.id), || {
                 flushed(node).filter(|flushed| *flushed >= end)
             });
+            // A node writes its commit point when it replays.
+            eventually(&format!("node {} has replayed {name}", node.id), || {
+                node.metric("kraft_metadata_offset").filter(|offset| *offset >= end)
+            });
             let has_name = |ending| {
                 let bytes = find(node, ending).and_then(|path| fs::read(path).ok());
                 bytes.is_some_and(|it| it.windows(name.len()).any(|part| part == name.as_bytes()))

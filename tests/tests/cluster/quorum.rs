@@ -46,9 +46,7 @@ fn with_two_of_three_controllers_dead_metadata_waits_and_data_flows() {
     let answer = waiting.join().expect("no panic");
     if answer.ok() != Some(0) {
         // The first request may have timed out. The next one must not.
-        eventually("a topic can be created again", || {
-            wire::create_topic(broker, "later", 1, 1, &[]).ok().filter(|code| *code == 0)
-        });
+        eventually("a topic can be created again", || wire::create_some_topic(broker));
     }
     let acked = load.finish();
     let log = kraft_tests::load::read_all("data", &[broker]);
@@ -73,7 +71,7 @@ fn a_combined_node_votes_before_its_partitions_are_recovered() {
     assert!(made.success());
     cluster.node_mut(2).start();
     eventually("two of three elect a leader and change the metadata", || {
-        wire::create_topic(client, "after", 1, 1, &[]).ok().filter(|code| *code == 0)
+        wire::create_some_topic(client)
     });
     let log = cluster.node(2).log();
     let listening = log.matches("listens for clients").count();

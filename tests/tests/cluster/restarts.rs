@@ -140,6 +140,7 @@ fn all_processes_that_return_at_once_lose_nothing() {
         stage.end_everything(death);
         let ids: Vec<i32> = stage.cluster.nodes().map(|node| node.id).collect();
         ids.iter().for_each(|id| stage.cluster.node_mut(*id).start());
+        stage.cluster.wait_until_ready();
         stage.wait_for_isr(3);
     }
     stage.judge();
@@ -153,6 +154,7 @@ fn brokers_that_return_before_any_controller_lose_nothing() {
         stage.cluster.node_mut(id).start();
     }
     stage.start_controllers();
+    stage.cluster.wait_until_ready();
     stage.wait_for_isr(3);
     stage.judge();
 }

@@ -83,6 +83,12 @@ fn restore(with_broker: bool) -> (Cluster, Vec<SocketAddr>) {
     let (controllers, brokers) = (cluster.controllers(), cluster.brokers());
     let addresses: Vec<SocketAddr> = brokers.iter().map(|id| cluster.node(*id).address()).collect();
     write_topic(&addresses, "old");
+    let end = eventually("a broker's commit point", || {
+        brokers.iter().filter_map(|id| committed_offset(&cluster, *id)).max()
+    });
+    eventually("the controller of the backup has the topic", || {
+        committed_offset(&cluster, controllers[2]).filter(|offset| *offset >= end)
+    });
     cluster.node_mut(controllers[2]).kill();
     let mut copies = vec![copy(&cluster, controllers[2], "backup")];
     cluster.node_mut(controllers[2]).start();

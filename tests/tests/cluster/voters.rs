@@ -102,9 +102,7 @@ fn a_quorum_grows_to_five_and_shrinks_to_three_others_under_load() {
 
     // The first three controllers are no longer needed.
     cluster.node_mut(kept).kill();
-    eventually("the new controllers continue", || {
-        wire::create_topic(brokers[0], "after", 1, 1, &[]).ok().filter(|code| *code == 0)
-    });
+    let after = eventually("the new controllers continue", || wire::create_some_topic(brokers[0]));
     load.wait_for_more(50);
     let created = creations.finish();
     let acked = load.finish();
@@ -119,7 +117,7 @@ fn a_quorum_grows_to_five_and_shrinks_to_three_others_under_load() {
     cluster.wait_until_ready();
     wait_for_voters(&cluster, &last);
     assert!(!created.is_empty(), "topics were created meanwhile");
-    for topic in created.iter().map(String::as_str).chain(["after"]) {
+    for topic in created.iter().map(String::as_str).chain([after.as_str()]) {
         eventually(&format!("{topic} is there"), || {
             wire::describe(brokers[0], topic).ok().filter(|found| found.len() == 1)
         });
@@ -165,9 +163,7 @@ fn a_voter_on_a_new_disk_cannot_vote_until_it_is_removed_and_added() {
     assert_eq!(added["directory_id"], new.as_str());
     wait_for_voters(&cluster, &[1, 2, 3]);
     cluster.node_mut(leader).kill();
-    eventually("now its vote counts", || {
-        wire::create_topic(broker, "majority", 1, 1, &[]).ok().filter(|code| *code == 0)
-    });
+    eventually("now its vote counts", || wire::create_some_topic(broker));
 }
 
 #[test]
@@ -184,9 +180,7 @@ fn a_standalone_controller_grows_to_three() {
     wait_for_voters(&cluster, &[1, 3, 4]);
     cluster.node_mut(1).kill();
     let broker = brokers(&cluster)[0];
-    eventually("the two new controllers continue", || {
-        wire::create_topic(broker, "t", 1, 1, &[]).ok().filter(|code| *code == 0)
-    });
+    eventually("the two new controllers continue", || wire::create_some_topic(broker));
     cluster.assert_traces_replay();
 }
 

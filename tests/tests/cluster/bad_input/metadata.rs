@@ -52,7 +52,7 @@ fn assert_votes_again(cluster: &mut Cluster, mended: i32, broker: SocketAddr) {
     let other = cluster.controllers().into_iter().find(|id| *id != mended);
     cluster.node_mut(other.expect("three controllers")).kill();
     eventually("a topic is created with the mended voter's help", || {
-        wire::create_topic(broker, "after", 1, 1, &[]).ok().filter(|code| *code == 0)
+        wire::create_some_topic(broker)
     });
     assert_topics_are_there(broker);
 }
@@ -78,6 +78,9 @@ fn an_incomplete_write_at_the_end_of_a_controllers_log_is_removed() {
     let (mut cluster, broker) = with_topics();
     let active = eventually("a controller is active", || cluster.active_controller());
     let victim = cluster.controllers().into_iter().find(|id| *id != active).expect("a follower");
+    eventually("the follower has metadata", || {
+        cluster.node(victim).metric("kraft_metadata_offset").filter(|offset| *offset > 0)
+    });
     cluster.node_mut(victim).kill();
     let path = segment(cluster.node(victim));
     let front = fs::read(&path).expect("a metadata log")[..40].to_vec();

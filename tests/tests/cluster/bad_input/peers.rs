@@ -98,6 +98,11 @@ fn leads(cluster: &Cluster) -> (Value, Value) {
 #[test]
 fn false_claims_of_an_unknown_node_have_no_effect() {
     let mut cluster = Cluster::start(&Layout::split(3, 1).plaintext(NO_CERTIFICATE));
+    for node in cluster.nodes() {
+        eventually("each node has metadata", || {
+            node.metric("kraft_metadata_offset").filter(|offset| *offset > 0)
+        });
+    }
     let pids = |cluster: &Cluster| cluster.nodes().map(|node| node.pid()).collect::<Vec<_>>();
     let (before, running) = (leads(&cluster), pids(&cluster));
     let epoch = before.1.as_u64().expect("a number");
