@@ -203,7 +203,10 @@ impl<'a> Reader<'a> {
             if !name.starts_with(char::is_uppercase) || name.contains(['=', ':', ' ']) {
                 return Err("invalid character class range");
             }
-            format!(r"\p{{{name}}}")
+            // RE2 has only general categories and scripts. The library also knows properties such as `Alpha`.
+            let classes = ["gc", "sc"].map(|kind| format!(r"\p{{{kind}={name}}}"));
+            let known = classes.into_iter().find(|class| regex_syntax::parse(class).is_ok());
+            known.ok_or("invalid character class range")?
         } else {
             members.to_owned()
         };

@@ -149,6 +149,7 @@ mod tests {
             "[a",
             "*",
             r"\p{Nothing}",
+            r"\p{Alpha}",
         ] {
             assert!(super::matching(pattern, Vec::new()).is_err(), "{pattern}");
         }
