@@ -244,3 +244,42 @@ fn records_without_a_volume_stay_until_down() {
     compose(&local, "up --wait");
     assert_eq!(local.run(&ORDERS), b"");
 }
+
+#[test]
+fn an_option_that_is_left_out_causes_a_warning() {
+    let local = project(
+        "services:
+  kafka:
+    image: apache/kafka
+    ports: ['127.0.0.2:1:1', '127.0.0.1:2:2']
+    volumes: [{type: volume, source: data, target: /data, volume: {subpath: one}}]
+    post_start: [{command: ls, working_dir: /data}]
+volumes: {data: {driver_opts: {o: bind}}, unused: {driver_opts: {o: bind}}}",
+    );
+    let said = String::from_utf8(local.output(&["compose", "config"]).stderr).expect("text");
+    let expected = ["not on 127.0.0.2", "'subpath'", "'working_dir'", "'driver_opts'"];
+    assert_eq!(said.lines().count(), expected.len(), "{said}");
+    assert!(said.lines().zip(expected).all(|(line, end)| line.ends_with(end)), "{said}");
+}
+
+#[test]
+fn services_get_their_configs_secrets_hooks_and_replicas() {
+    let local = project(
+        "services:
+  kafka:
+    image: apache/kafka
+    post_start: [{command: 'kafka-topics.sh --bootstrap-server localhost:9092 --create --topic hooked'}]
+  job:
+    image: apache/kafka
+    command: cat /greeting /run/secrets/word
+    configs: [greeting]
+    secrets: [word]
+    deploy: {replicas: 2}
+configs: {greeting: {content: 'hello '}}
+secrets: {word: {file: word}}",
+    );
+    write(&local, "word", "world\n");
+    compose(&local, "up --wait");
+    assert_eq!(compose(&local, "logs job").matches("hello world").count(), 2);
+    local.run(&["topics", "describe", "hooked"]);
+}

@@ -7,7 +7,7 @@ use kraft_formats::yaml::{self, Entry, Mistake, Node};
 use kraft_output::Failure;
 
 use super::discovery::{Found, Sources, read, read_env_file, unusable};
-use super::service::{Service, is_reset, kept};
+use super::service::{Service, is_reset, kept, left_out};
 use super::values::{field, flag, is_map, resolve, text_of, text_or_field, texts};
 use super::variables::{Values, Variables};
 use crate::compose::lifetime::Lifetime;
@@ -23,6 +23,8 @@ pub(crate) struct Definitions {
     pub secrets: BTreeMap<String, FileContent>,
     pub volumes: BTreeMap<String, Lifetime>,
     pub networks: Vec<String>,
+    /// Each service that mounts one of these volumes gets its warning.
+    pub volume_warnings: BTreeMap<String, String>,
 }
 
 pub(crate) enum FileContent {
@@ -132,16 +134,7 @@ impl Definitions {
                 "services" => self.add_services(value, scope)?,
                 "configs" => add_contents(&mut self.configs, value.entries(key)?, scope)?,
                 "secrets" => add_contents(&mut self.secrets, value.entries(key)?, scope)?,
-                "volumes" => {
-                    for Entry { key, value, .. } in value.entries(key)? {
-                        let is_external = field(value, "external")
-                            .is_some_and(|external| !matches!(flag(external), Ok(false)));
-                        self.volumes.insert(
-                            key.clone(),
-                            if is_external { Lifetime::External } else { Lifetime::Named },
-                        );
-                    }
-                }
+                "volumes" => self.add_volumes(value.entries(key)?, &scope.document.file),
                 "networks" => {
                     self.networks.extend(value.entries(key)?.iter().map(|entry| entry.key.clone()))
                 }
@@ -156,6 +149,18 @@ impl Definitions {
             }
         }
         Ok(())
+    }
+
+    fn add_volumes(&mut self, volumes: &[Entry], file: &Path) {
+        for Entry { key, value, .. } in volumes {
+            let is_external = field(value, "external")
+                .is_some_and(|external| !matches!(flag(external), Ok(false)));
+            let lifetime = if is_external { Lifetime::External } else { Lifetime::Named };
+            self.volumes.insert(key.clone(), lifetime);
+            if let Some(remark) = left_out(value, "driver_opts") {
+                self.volume_warnings.insert(key.clone(), format!("{}, {remark}", file.display()));
+            }
+        }
     }
 
     fn add_services(&mut self, services: &Node, scope: Scope<'_>) -> Result<(), Fault> {
@@ -195,6 +200,7 @@ impl Definitions {
         self.configs.extend(included.configs);
         self.secrets.extend(included.secrets);
         self.volumes.extend(included.volumes);
+        self.volume_warnings.extend(included.volume_warnings);
         self.networks.extend(included.networks);
         Ok(())
     }

@@ -44,7 +44,12 @@ impl Project {
             notice(&format!("warning: the variable {name} is not set, and counts as empty"));
         }
         let mut defined = defined?;
-        defined.services.values_mut().for_each(add_implied);
+        for service in defined.services.values_mut() {
+            add_implied(service);
+            for mount in &service.volumes {
+                service.warnings.extend(defined.volume_warnings.get(&mount.source).cloned());
+            }
+        }
         let mut profiles = sources.profiles.clone();
         if let Some(list) =
             found.variables.setting("COMPOSE_PROFILES").filter(|_| profiles.is_empty())

@@ -149,8 +149,8 @@ impl Service {
             "links" => kept(&mut self.links, node).extend(texts(node)?),
             "environment" => add_variables(kept(&mut self.environment, node), node)?,
             "env_file" => add_env_files(kept(&mut self.env_files, node), node, dir)?,
-            "ports" => add_ports(kept(&mut self.ports, node), node)?,
-            "volumes" => add_mounts(kept(&mut self.volumes, node), node, dir)?,
+            "ports" => add_ports(kept(&mut self.ports, node), node, remarks)?,
+            "volumes" => add_mounts(kept(&mut self.volumes, node), node, dir, remarks)?,
             "depends_on" => add_dependencies(kept(&mut self.depends_on, node), node)?,
             "healthcheck" => add_healthcheck(kept(&mut self.healthcheck, node), node)?,
             "networks" => add_networks(kept(&mut self.networks, node), node)?,
@@ -161,6 +161,9 @@ impl Service {
                 let commands = kept(&mut self.post_start, node);
                 for hook in node.items(key)? {
                     commands.extend(words(field(hook, "command").unwrap_or(hook), remarks)?);
+                    remarks.extend(
+                        ["environment", "working_dir"].iter().filter_map(|key| left_out(hook, key)),
+                    );
                 }
             }
             "scale" => self.replicas = Some(number(node)?),
@@ -181,6 +184,11 @@ impl Service {
         }
         Ok(())
     }
+}
+
+/// Returns a remark if `node` has this key, which kraft does not obey.
+pub(super) fn left_out(node: &Node, key: &str) -> Option<Mistake> {
+    Some(field(node, key)?.mistake(format!("kraft leaves out the key '{key}'")))
 }
 
 fn add_variables(
@@ -209,18 +217,37 @@ fn add_env_files(files: &mut Vec<EnvFile>, node: &Node, dir: &Path) -> Result<()
     Ok(())
 }
 
-fn add_ports(ports: &mut Vec<Port>, node: &Node) -> Result<(), Mistake> {
+fn add_ports(
+    ports: &mut Vec<Port>,
+    node: &Node,
+    remarks: &mut Vec<Mistake>,
+) -> Result<(), Mistake> {
     for item in node.items("ports")? {
         let mut added = values::ports(item)?;
+        if let Some(Port { host_ip, .. }) = added.first()
+            && !["", "127.0.0.1"].contains(&host_ip.as_str())
+        {
+            remarks.push(
+                item.mistake(format!(
+                    "kraft publishes this port only on localhost, not on {host_ip}"
+                )),
+            );
+        }
         added.retain(|port| !ports.contains(port));
         ports.extend(added);
     }
     Ok(())
 }
 
-fn add_mounts(mounts: &mut Vec<Mount>, node: &Node, dir: &Path) -> Result<(), Mistake> {
+fn add_mounts(
+    mounts: &mut Vec<Mount>,
+    node: &Node,
+    dir: &Path,
+    remarks: &mut Vec<Mistake>,
+) -> Result<(), Mistake> {
     for item in node.items("volumes")? {
         let mount = values::mount(item, dir)?;
+        remarks.extend(field(item, "volume").and_then(|volume| left_out(volume, "subpath")));
         match mounts.iter_mut().find(|earlier| earlier.target == mount.target) {
             Some(earlier) => *earlier = mount,
             None => mounts.push(mount),
