@@ -110,8 +110,12 @@ fn a_result_may_name_the_copy_that_has_made_it() {
     let named = WRITER.replace(">>", r#"--format "%s|$KRAFT_COPY\\n" >>"#);
     // A value that names its copy is not wrong, so `--fail-fast` must not end the series at it.
     let scenarios = "--scenario second-copy --scenario backlog --fail-fast --jobs 1";
-    let options = format!("--topic in:3 {} {scenarios}", LINES.replace(" --id /id", ""));
-    let (code, printed) = crash_test(&Local::empty(), &options, &named);
+    let options = format!("--apply k.yaml {} {scenarios}", LINES.replace(" --id /id", ""));
+    let local = Local::empty();
+    let topics = "topics: [{name: in, partitions: 3}, {name: needed, replication_factor: 3}]";
+    fs::write(local.dir.path().join("k.yaml"), topics).expect("it is ours");
+    let (code, printed) =
+        crash_test(&local, &options, &format!("kraft topics describe needed && {named}"));
     assert!(code == Some(0) && printed.contains("backlog"), "{printed}");
 }
 

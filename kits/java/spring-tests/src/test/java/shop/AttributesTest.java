@@ -20,7 +20,7 @@ import org.springframework.test.annotation.DirtiesContext;
 @EmbeddedKafka(topics = "${topic}", partitions = 3, bootstrapServersProperty = "shop.brokers",
     brokerProperties = {"num.partitions: ${default}", ""}, brokerPropertiesLocation = "classpath:${file}.properties",
     fixture = "src/test/resources/fixture", schemas = "notes-value=src/test/resources/order.avsc",
-    schemaRegistryProperty = "shop.registry")
+    schemaRegistryProperty = "shop.registry", apply = "src/test/resources/kafka.yaml")
 @DirtiesContext
 class AttributesTest {
     @Autowired EmbeddedKafkaBroker broker;
@@ -67,5 +67,10 @@ class AttributesTest {
     void theFixtureAndTheSchemasAreLoaded() {
         assertThat(kafka.run("consume", "orders", "--from-beginning", "--exit-at-end")).contains("saved");
         assertThat(kafka.run("schemas", "list")).contains("notes-value");
+    }
+
+    @Test
+    void theFileOfTopicsIsApplied() {
+        assertThat(kafka.run("export", "--topics", "invoices")).contains("partitions: 5", "replication_factor: 1");
     }
 }

@@ -1,0 +1,2 @@
+topics:
+  - {name: invoices, partitions: 5, replication_factor: 3}
