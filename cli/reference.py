@@ -63,7 +63,7 @@ def sections(text: str) -> dict[str, list[Option]]:
 def joined(paragraphs: list[str]) -> str:
     text = ""
     for paragraph in paragraphs:
-        text += (" " if not text or text.endswith((".", ":")) or paragraph.startswith("[") else ". ") + paragraph
+        text += (" " if not text or text.endswith((".", ":")) or paragraph.startswith("[") else ". ") + paragraph.removeprefix("- ")
     return re.sub(r"(\[env: \w+)=\]", r"\1]", text.strip())
 
 
@@ -75,9 +75,11 @@ def commands(words: list[str]) -> Iterator[Command]:
     below = [entry.form for entry in entries.pop("Commands", []) if entry.form != "help"]
     options = [it for section in entries.values() for it in section if it.form != "-h, --help"]
     paragraphs = [" ".join(paragraph.replace("\\\n", "").split()) for paragraph in about.split("\n\n") if paragraph.strip()]
-    yield Command(words, paragraphs, " ".join(usage.split()), options, bool(below))
-    for name in below:
-        yield from commands([*words, name])
+    subcommands = [command for name in below for command in commands([*words, name])]
+    # An option that the subcommands have, too, is described there.
+    own = [option for option in options if not any(option in command.options for command in subcommands)]
+    yield Command(words, paragraphs, " ".join(usage.split()), own, bool(below))
+    yield from subcommands
 
 
 def escaped(text: str) -> str:
@@ -93,7 +95,7 @@ def table(options: list[Option]) -> str:
 def section(command: Command, shared: list[Option]) -> Iterator[str]:
     yield f"{'#' * (len(command.words) + 2)} kraft {' '.join(command.words)}"
     yield from map(escaped, command.about)
-    if command.has_subcommands:
+    if command.has_subcommands and not command.options:
         return
     names = " ".join(option.name() for option in command.options if option in shared)
     yield f"Usage: `{command.usage}`" + (f". Shared options: `{names}`" if names else "")

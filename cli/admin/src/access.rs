@@ -20,7 +20,7 @@ use kraft_sasl::{Jaas, JaasFile, JavaOptions, Mechanism, PLAIN_MODULE, SCRAM_MOD
 use kraft_output::{Context, Failure, notice};
 
 use self::keys::{PROTOCOL_KEY, value_of};
-pub use self::placeholders::{Providers, resolved};
+pub use self::placeholders::{Providers, resolved, resolved_value};
 pub use self::tls::with_javas_tls;
 
 /// The variable in which Kafka's tools have the options of their JVM.
@@ -215,6 +215,9 @@ fn javas_login(value: Values<'_>) -> Result<Option<Login>, Invalid> {
         None => (OPTIONS, client_section().map_err(|why| Invalid::new(OPTIONS, why))?),
     };
     let Some(modules) = modules else {
+        if key != JAAS && !has_token && value("sasl.password").is_some() {
+            return Err(Invalid::new("sasl.username", "is missing beside sasl.password: set both"));
+        }
         let why = format!("is missing: set it, or {OPTIONS}=-D{}=FILE", JaasFile::PROPERTY);
         return if key == JAAS || has_token { Ok(None) } else { Err(Invalid::new(JAAS, why)) };
     };

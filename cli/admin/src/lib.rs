@@ -21,6 +21,7 @@ pub mod reading;
 pub mod registry;
 pub mod requests;
 pub mod signals;
+pub mod typos;
 pub mod units;
 pub mod writing;
 
@@ -57,6 +58,9 @@ pub fn key_value(text: &str) -> Result<(String, String), String> {
 /// As [`key_value`], for a configuration. A time or a size may have a unit: `retention.ms=1d`.
 pub fn config_value(text: &str) -> Result<(String, String), String> {
     let (key, value) = key_value(text)?;
-    let value = units::without_unit(&key, &value);
+    // Kafka's tools write a list as `[compact,delete]`.
+    let is_list = key.ends_with("cleanup.policy") || key.ends_with(".throttled.replicas");
+    let items = value.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).filter(|_| is_list);
+    let value = units::without_unit(&key, items.unwrap_or(&value));
     Ok((key, value))
 }

@@ -50,6 +50,7 @@ mod metadata;
 mod murmur2;
 mod offsets;
 mod options;
+mod overlap;
 mod pipeline;
 mod producer;
 mod retry;

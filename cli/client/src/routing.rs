@@ -15,11 +15,14 @@ use crate::error::{ClientError, check_lengths};
 use crate::frame::HTTP;
 use crate::metadata::{Broker, ClusterMetadata, TopicMetadata};
 use crate::options::ClientOptions;
+use crate::overlap::take_first;
 use crate::retry::{Retry, retrying};
 
 /// How long a new topic may be missing from a broker's metadata.
 const METADATA_LAG: Duration = Duration::from_millis(500);
 const METADATA_PAUSE: Duration = Duration::from_millis(25);
+/// When a server has been silent for so long, the next one is tried beside it.
+const HEAD_START: Duration = Duration::from_secs(1);
 
 /// A handle on the cluster; clones share connections and cache.
 #[derive(Clone, Debug)]
@@ -112,8 +115,17 @@ impl Client {
         let (mut tried, mut is_refusal) = (Vec::new(), true);
         // The next attempt would fail, too.
         let mut wrong = None;
-        for address in self.candidates() {
-            match self.connection(&address).await {
+        let candidates = self.candidates();
+        let (mut untried, mut attempts) = (candidates.iter(), Vec::new());
+        while !attempts.is_empty() || untried.len() > 0 {
+            if let Some(address) = untried.next() {
+                attempts.push(Box::pin(self.connection(address)));
+            }
+            let Ok(result) = tokio::time::timeout(HEAD_START, take_first(&mut attempts)).await
+            else {
+                continue;
+            };
+            match result {
                 Ok(connection) => return Ok(connection),
                 // Each further attempt would be answered more slowly.
                 Err(error @ ClientError::Login { .. }) => return Err(error),

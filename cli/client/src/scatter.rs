@@ -1,7 +1,6 @@
 //! Questions about many groups or partitions. Each broker gets its share in one request, and all are asked at once.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::task::Poll;
 use std::time::Duration;
 
 use proto_kafka::messages::{ApiKey, TopicName};
@@ -11,6 +10,7 @@ use crate::connection::Connection;
 use crate::error::ClientError;
 use crate::fields::topic_name;
 use crate::metadata::Broker;
+use crate::overlap::together;
 use crate::retry::Retry;
 use crate::routing::{Client, topic_in};
 
@@ -106,6 +106,18 @@ impl Client {
         Ok(partitions.iter().map(|name| (name.clone(), leader(name.clone()))).collect())
     }
 
+    /// Metadata lists a broker for a while after it is fenced. If all are fenced, all are returned.
+    async fn unfenced_brokers(&self) -> Result<Vec<i32>, ClientError> {
+        let listed = Vec::from_iter(self.metadata(Some(&[])).await?.brokers.into_keys());
+        let mut unfenced = listed.clone();
+        if let Ok(cluster) = self.describe_cluster_once(self.options().request_timeout).await {
+            unfenced.retain(|id| {
+                !cluster.brokers.iter().any(|broker| broker.broker_id.0 == *id && broker.is_fenced)
+            });
+        }
+        Ok(if unfenced.is_empty() { listed } else { unfenced })
+    }
+
     /// Asks all brokers at once. If one fails, all are asked again, because others may have taken over its work.
     pub(crate) async fn of_each_broker<T, F: Future<Output = Result<T, ClientError>>>(
         &self,
@@ -114,8 +126,8 @@ impl Client {
         let (mut retry, mut earlier) = (Retry::of(self.options()), None);
         loop {
             let began = Instant::now();
-            let brokers = match retry.deadline.over(self.metadata(Some(&[]))).await {
-                Ok(metadata) => Vec::from_iter(metadata.brokers.into_keys()),
+            let brokers = match retry.deadline.over(self.unfenced_brokers()).await {
+                Ok(brokers) => brokers,
                 Err(error) => return earlier.ok_or(error),
             };
             let calls = brokers.iter().copied().map(&ask).collect();
@@ -155,21 +167,4 @@ pub(crate) fn in_topics<T>(
 ) -> impl Iterator<Item = (TopicName, Vec<T>)> {
     let topics = partitions.chunk_by(|one, next| one.0 == next.0);
     topics.map(move |same| (topic_name(&same[0].0), same.iter().map(&entry).collect()))
-}
-
-/// Runs all calls at once, and returns their results in order.
-pub(crate) async fn together<F: Future>(calls: Vec<F>) -> Vec<F::Output> {
-    let mut calls = Vec::from_iter(calls.into_iter().map(|call| (Box::pin(call), None)));
-    std::future::poll_fn(|context| {
-        let mut progress = Poll::Ready(());
-        for (call, result) in calls.iter_mut().filter(|(_, result)| result.is_none()) {
-            match call.as_mut().poll(context) {
-                Poll::Ready(output) => *result = Some(output),
-                Poll::Pending => progress = Poll::Pending,
-            }
-        }
-        progress
-    })
-    .await;
-    calls.into_iter().filter_map(|(_, result)| result).collect()
 }

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use kraft_admin::block_on;
 use kraft_admin::requests::acls::{self, Row, operation};
 use kraft_admin::requests::preconditions::check_controller;
+use kraft_admin::{block_on, typos};
 use kraft_client::Client;
 use kraft_local::target::{Effect, Target};
 use kraft_model::access::{
@@ -130,7 +130,10 @@ pub fn run(args: &AclsArgs) -> Result<(), Failure> {
     block_on(async {
         match &args.command {
             AclsCommand::List(selection) => {
-                let rows = acls::list(&client, &selection.filter(PatternFilter::Match)).await?;
+                let filter = selection
+                    .or_as_written(&client, selection.filter(PatternFilter::Match))
+                    .await?;
+                let rows = acls::list(&client, &filter).await?;
                 args.output.answer(&rows, |rows| text(rows, None))
             }
             AclsCommand::Remove { selection, .. } if selection.removed(false) == acls::EVERY => {
@@ -138,7 +141,8 @@ pub fn run(args: &AclsArgs) -> Result<(), Failure> {
                     .next("pass --user, --topic, --group or --operation"))
             }
             AclsCommand::Remove { selection, prefixed, dry_run } => {
-                remove(args, &client, &selection.removed(*prefixed), *dry_run).await
+                let filter = selection.or_as_written(&client, selection.removed(*prefixed)).await?;
+                remove(args, &client, &filter, *dry_run).await
             }
             AclsCommand::Allow(new) => add(args, &client, new, Permission::Allow).await,
             AclsCommand::Deny(new) => add(args, &client, new, Permission::Deny).await,
@@ -162,6 +166,10 @@ async fn add(
         principal(&new.user)
     );
     check_controller(client, "add the ACLs").await?;
+    typos::warn_of_user(client, principal(&new.user).name()).await;
+    if !new.prefixed {
+        typos::warn_of_topics(client, &new.resources.topic).await;
+    }
     args.target.before_change(
         Effect::destroys_if(permission == Permission::Deny),
         &what,
@@ -233,6 +241,20 @@ impl Selection {
             false if has_name => PatternFilter::Only(PatternType::Literal),
             false => PatternFilter::Any,
         })
+    }
+
+    /// `--user Role:ops` names a user. If that has no such ACL, it is a principal of another type.
+    async fn or_as_written(
+        &self,
+        client: &Client,
+        filter: AclFilter,
+    ) -> Result<AclFilter, Failure> {
+        let may_have_type = self.user != filter.principal
+            && self.user.as_ref().is_some_and(|user| user.contains(':'));
+        if may_have_type && acls::list(client, &filter).await?.is_empty() {
+            return Ok(AclFilter { principal: self.user.clone(), ..filter });
+        }
+        Ok(filter)
     }
 
     fn filter(&self, pattern: PatternFilter) -> AclFilter {

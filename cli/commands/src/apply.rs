@@ -4,9 +4,9 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use kraft_admin::block_on;
-use kraft_admin::declared::{self, Declaration, Difference, Observed, Part, Step};
+use kraft_admin::declared::{self, Change, Declaration, Difference, Observed, Part, Step};
 use kraft_admin::pattern::Pattern;
-use kraft_admin::placement::{Survey, plans};
+use kraft_admin::requests::acls::permits_changing_acls;
 use kraft_admin::requests::preconditions::check_controller;
 use kraft_client::Client;
 use kraft_local::target::{Effect, Target};
@@ -87,7 +87,11 @@ pub fn export(args: &ExportArgs) -> Result<(), Failure> {
         notice(&format!("warning: {gap}"));
         comments += &format!("# {}\n", visible(&gap));
     }
-    args.output.answer(&declaration.to_json(), |_| format!("{comments}{}", declaration.to_yaml()))
+    let answer = declaration.to_json();
+    if pattern.is_some() && answer["topics"] == json!([]) {
+        notice("warning: --topics matches the whole name of no topic");
+    }
+    args.output.answer(&answer, |_| format!("{comments}{}", declaration.to_yaml()))
 }
 
 pub fn apply(args: &ApplyArgs) -> Result<(), Failure> {
@@ -100,6 +104,7 @@ pub fn apply(args: &ApplyArgs) -> Result<(), Failure> {
             // Output that nobody reads (`| head`) must not end the command as if all were done.
             let _ = lines_of(&difference).iter().try_for_each(|text| line(&visible(text)));
         }
+        difference.warn_of_typing_errors(&wanted);
         let mut made = Vec::new();
         let result = match steps.len() {
             0 => Ok(()),
@@ -123,7 +128,17 @@ async fn carry_out(
     made: &mut Vec<bool>,
 ) -> Result<(), Failure> {
     check_controller(client, "apply the file").await?;
-    declared::check(client, steps).await?;
+    declared::check(client, steps, args.moving.is_throttled()).await?;
+    for step in steps {
+        if let Change::RemoveAcl(acl) = &step.change
+            && permits_changing_acls(acl)
+        {
+            notice(&visible(&format!(
+                "warning: {} loses an ACL that lets it change ACLs",
+                acl.entry.principal
+            )));
+        }
+    }
     let effect = Effect::destroys_if(steps.iter().any(|step| step.change.may_destroy()));
     args.target.before_change(
         effect,
@@ -133,11 +148,8 @@ async fn carry_out(
     if args.moving.dry_run {
         return Ok(());
     }
-    let move_replicas = async |topic: &str, factor| {
-        let plan = plans::factor(&Survey::of(client).await?, topic, factor)?;
-        args.moving.carry_out(client, &plan).await
-    };
-    declared::make(client, steps, made, move_replicas).await
+    declared::make(client, steps, made, async |plan| args.moving.carry_out(client, plan).await)
+        .await
 }
 
 /// Waits until the broker shows the changes, so that the next command sees them.

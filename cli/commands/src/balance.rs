@@ -2,10 +2,9 @@
 
 use kraft_admin::block_on;
 use kraft_admin::placement::{Plan, Survey, plans};
-use kraft_admin::requests::preconditions::{check_cluster_permission, check_controller};
+use kraft_admin::requests::preconditions::{check_controller, check_plan_permissions};
 use kraft_client::Client;
 use kraft_local::target::{Effect, Target};
-use kraft_model::access::Operation;
 use kraft_output::{Failure, OutputArgs};
 
 use super::moving::MoveArgs;
@@ -54,7 +53,7 @@ pub(crate) async fn run_plan(
     output: OutputArgs,
 ) -> Result<(), Failure> {
     let check = async {
-        check_cluster_permission(client, Operation::Alter, what).await?;
+        check_plan_permissions(client, plan, moving.is_throttled(), what).await?;
         check_controller(client, what).await?;
         let drops_replicas =
             plan.partitions.iter().any(|step| step.replicas.len() < step.from.len());

@@ -5,7 +5,7 @@ use kraft_admin::placement::{Survey, plans};
 use kraft_admin::requests::brokers::{self, Brokers};
 use kraft_admin::requests::preconditions::check_cluster_change;
 use kraft_local::target::{Effect, Target};
-use kraft_output::{Failure, OutputArgs, list, or_dash, size, table};
+use kraft_output::{Failure, OutputArgs, list, or_dash, or_unknown, size, table};
 
 use super::balance::run_plan;
 use super::configs::config_table;
@@ -119,9 +119,9 @@ fn list_table(listed: &Brokers) -> String {
             format!("{}:{}", broker.host, broker.port),
             or_dash(broker.rack.as_ref()),
             if broker.fenced { "fenced" } else { "unfenced" }.to_owned(),
-            or_dash(broker.replicas),
-            or_dash(broker.size_bytes.map(size)),
-            or_dash(broker.free_bytes.map(size)),
+            or_unknown(broker.replicas),
+            or_unknown(broker.size_bytes.map(size)),
+            or_unknown(broker.free_bytes.map(size)),
         ]
     });
     table(&["id", "address", "rack", "state", "replicas", "size", "free"], rows)

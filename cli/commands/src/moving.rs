@@ -45,6 +45,10 @@ impl MoveArgs {
         MoveArgs { dry_run, throttle: Rate(None) }
     }
 
+    pub(crate) fn is_throttled(self) -> bool {
+        self.throttle.0.is_some()
+    }
+
     /// Shows the plan, and carries it out.
     pub(crate) async fn run(
         self,

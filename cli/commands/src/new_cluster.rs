@@ -11,7 +11,7 @@ use kraft_admin::requests::topics;
 use kraft_client::{Client, NewTopic};
 use kraft_local::cluster::{Cluster, NewCluster, Shape, add_first_users};
 use kraft_model::metadata::check_topic_name;
-use kraft_output::{Context, Failure, counted, notice};
+use kraft_output::{Context, Failure, notice};
 
 use crate::{fixture, report};
 
@@ -64,8 +64,8 @@ pub(crate) struct NewClusterArgs {
     /// Register this file (.avsc, .proto or .json), and the files that it imports; may be repeated
     #[arg(long, value_name = "SUBJECT=FILE", value_parser = subject_and_file)]
     pub schema: Vec<(String, PathBuf)>,
-    /// Start with the topics and groups in this file of 'kraft fixture save', or in this directory of
-    /// TOPIC.jsonl files
+    /// Start with the topics and groups in this file of 'kraft fixture save', or with the records in
+    /// TOPIC.jsonl or in a directory of such files
     #[arg(long, value_name = "FILE")]
     pub fixture: Option<PathBuf>,
     /// Let retention and compaction remove the fixture's old records
@@ -175,7 +175,7 @@ impl NewClusterArgs {
         }
         for topic in &self.topic {
             if topics::create(&client, topic, true, false).await?.done == topics::EXISTS {
-                warn_of_other_partitions(&client, topic).await;
+                topics::warn_of_differences(&client, topic).await;
             }
         }
         for files in lines {
@@ -201,19 +201,6 @@ impl NewClusterArgs {
         .await?;
         std::fs::write(dir.join(LOADED), "")
             .doing(|| format!("cannot write to '{}'", dir.display()))
-    }
-}
-
-/// An earlier start, the fixture or another `--topic` has created the topic. A warning is no reason to fail the start.
-async fn warn_of_other_partitions(client: &Client, NewTopic { name, partitions, .. }: &NewTopic) {
-    if let Some(wanted) = *partitions
-        && let Ok(topic) = client.existing_topic(name).await
-        && usize::try_from(wanted) != Ok(topic.partitions.len())
-    {
-        notice(&format!(
-            "warning: --topic {name}:{wanted} has no effect, because the topic exists with {}",
-            counted(topic.partitions.len(), "partition")
-        ));
     }
 }
 

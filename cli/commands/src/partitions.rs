@@ -10,7 +10,9 @@ use kraft_admin::placement::{
 use kraft_admin::requests::preconditions::check_cluster_change;
 use kraft_client::{Client, ElectionType, PartitionName};
 use kraft_local::target::{Effect, Target};
-use kraft_output::{Context, Failure, OutputArgs, counted, list, notice, or_dash, size, table};
+use kraft_output::{
+    Context, Failure, OutputArgs, counted, list, notice, or_dash, or_unknown, size, table,
+};
 use serde::Serialize;
 
 use super::balance::run_plan;
@@ -163,7 +165,7 @@ impl ListArgs {
                     or_dash(it.leader),
                     list(&it.replicas),
                     list(&it.isr),
-                    or_dash(it.size_bytes.map(size)),
+                    or_unknown(it.size_bytes.map(size)),
                     or_dash(moving),
                 ]
             });

@@ -2,7 +2,7 @@
 
 use kraft_admin::requests::preconditions::check_controller;
 use kraft_admin::requests::quotas::{self, DEFAULT, Row};
-use kraft_admin::{block_on, key_value};
+use kraft_admin::{block_on, key_value, typos};
 use kraft_client::Client;
 use kraft_local::target::{Effect, Target};
 use kraft_model::quota::{Entity, Name, QuotaChange, QuotaKind, Rate};
@@ -126,6 +126,9 @@ pub fn run(args: &QuotasArgs) -> Result<(), Failure> {
         }
         let what = format!("change the quotas of {}", change.entity);
         check_controller(&client, &what).await?;
+        if let Some(Name::Exact(user)) = &change.entity.user {
+            typos::warn_of_user(&client, user).await;
+        }
         args.target.before_change(Effect::Changes, &what, dry_run)?;
         quotas::alter(&client, &change, dry_run).await
     })?;

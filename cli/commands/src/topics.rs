@@ -6,7 +6,7 @@ use kraft_admin::block_on;
 use kraft_admin::requests::topics::{self, Topic, TopicDescription};
 use kraft_client::ConfigEntry;
 use kraft_local::target::Target;
-use kraft_output::{Failure, OutputArgs, list, or_dash, size, table, visible};
+use kraft_output::{Failure, OutputArgs, list, or_dash, or_unknown, size, table, visible};
 
 use self::changes::{AlterArgs, CreateArgs, DeleteArgs};
 use super::trim::TrimArgs;
@@ -125,7 +125,7 @@ fn describe_table(topic: &TopicDescription) -> String {
             list(&partition.replicas),
             list(&partition.isr),
             list(&partition.offline),
-            or_dash(partition.size_bytes.map(size)),
+            or_unknown(partition.size_bytes.map(size)),
         ]
     });
     let header = ["partition", "leader", "epoch", "replicas", "isr", "offline", "size"];

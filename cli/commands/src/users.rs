@@ -51,9 +51,14 @@ enum UsersCommand {
         dry_run: bool,
     },
     /// Make a certificate for a client of the local cluster, which 'kraft up --secure' has started
+    ///
+    /// A certificate cannot be taken back, but its permissions can: kraft acls remove --user CN=NAME
     Certificate {
         /// The user's name
         name: String,
+        /// Only check whether it is possible
+        #[arg(long)]
+        dry_run: bool,
     },
     /// Remove users. Their connections are closed
     Remove {
@@ -108,15 +113,18 @@ pub fn run(args: &UsersArgs) -> Result<(), Failure> {
             };
             block_on(args.add(&client, name, *mechanism, &password, *dry_run))
         }
-        UsersCommand::Certificate { name } => {
+        UsersCommand::Certificate { name, dry_run } => {
             if args.target.named_brokers().is_ok_and(|brokers| !brokers.is_empty()) {
                 notice(
                     "warning: the certificate is for the local cluster, whichever brokers are named",
                 );
             }
             let dir = &args.target.dir.dir;
-            let made = add_client(dir, &Cluster::load(dir)?, name)?;
-            args.output.answer(&made, next_steps)
+            let made = add_client(dir, &Cluster::load(dir)?, name, *dry_run)?;
+            args.output.answer(&made, |made| match dry_run {
+                true => format!("a certificate for the user '{}' could be made", made.user),
+                false => next_steps(made),
+            })
         }
         UsersCommand::Remove { names, mechanism, dry_run } => {
             block_on(args.remove(&client()?, names.iter().collect(), *mechanism, *dry_run))

@@ -11,7 +11,7 @@ use std::sync::Once;
 use std::{env, fs, process};
 
 use kraft_admin::access::keys::{Properties, REGISTRY_KEY, SERVERS_KEY, merged, value_of};
-use kraft_admin::access::properties;
+use kraft_admin::access::{properties, resolved_value};
 use kraft_admin::protection::{self, Level};
 use kraft_output::{Context, Failure, notice, visible};
 
@@ -71,7 +71,8 @@ pub fn protect_addresses(addresses: &str) -> Result<(), Failure> {
     let wanted = Vec::from_iter(addresses.split(',').map(comparable));
     for name in names_of_files() {
         let profile = Profile::load(&name)?;
-        let mut known = profile.list(SERVERS_KEY).chain(profile.list(REGISTRY_KEY));
+        let lists = [SERVERS_KEY, REGISTRY_KEY].map(|key| resolved_value(&profile.properties, key));
+        let mut known = lists.iter().flatten().flat_map(|list| list.split(','));
         if known.any(|address| wanted.contains(&comparable(address))) {
             protection::raise(profile.level, &format!("cluster '{name}'"));
         }

@@ -2,6 +2,7 @@
 
 #![allow(rustdoc::broken_intra_doc_links, reason = "comments are the text of --help")]
 
+mod address;
 mod dir;
 
 use std::env;
@@ -17,12 +18,13 @@ use kraft_admin::registry::Registry;
 use kraft_client::{Client, ClientOptions, Delays};
 use kraft_output::{Failure, notice, report_delay, visible};
 
+pub use self::address::{addresses, broker_address, host_and_port};
 pub use self::dir::Dir;
 use crate::cluster::{Cluster, is_cluster};
 use crate::named_clusters::{Profile, comparable, protect_addresses};
 
-const SERVER_VARIABLE: &str = "KRAFT_BOOTSTRAP_SERVER";
-const NAME_VARIABLE: &str = "KRAFT_CLUSTER";
+pub const SERVER_VARIABLE: &str = "KRAFT_BOOTSTRAP_SERVER";
+pub const NAME_VARIABLE: &str = "KRAFT_CLUSTER";
 /// The variables that lead commands to another cluster than the one in `--dir`.
 pub const REMOTE_VARIABLES: [&str; 2] = [SERVER_VARIABLE, NAME_VARIABLE];
 /// The names under which frameworks look for the address of their Kafka.
@@ -68,7 +70,7 @@ pub struct Target {
     yes: bool,
     #[command(flatten)]
     pub dir: Dir,
-    /// The time after which the command fails, in milliseconds [default: 30000]
+    /// The time for each operation with its retries, in milliseconds [default: 30000]
     #[arg(long, global = true, value_name = "MS")]
     timeout_ms: Option<u64>,
     /// One of Kafka's tools has read these properties, and decides itself which of them it obeys.
@@ -95,6 +97,8 @@ pub struct Choice {
 struct Settings {
     /// The local cluster has none here.
     brokers: Vec<String>,
+    /// Only a profile that is chosen by its name may change brokers which another profile protects.
+    has_brokers_of_profile: bool,
     properties: Properties,
     /// Messages call the properties so.
     source: String,
@@ -141,15 +145,15 @@ impl Target {
             protection::consent();
         }
         let brokers = settings.brokers.join(",");
+        if !brokers.is_empty() && !settings.has_brokers_of_profile {
+            protect_addresses(&brokers)?;
+        }
         match self.name() {
             Some(name) if self.cluster.is_none() => {
                 protection::announce(&format!("cluster '{name}' at {brokers}, by {NAME_VARIABLE}"))
             }
-            None if !brokers.is_empty() => {
-                protect_addresses(&brokers)?;
-                if self.variable(SERVER_VARIABLE).is_some() {
-                    protection::announce(&format!("cluster at {brokers}, by {SERVER_VARIABLE}"));
-                }
+            None if self.variable(SERVER_VARIABLE).is_some() => {
+                protection::announce(&format!("cluster at {brokers}, by {SERVER_VARIABLE}"));
             }
             _ => {}
         }
@@ -160,7 +164,7 @@ impl Target {
     fn read_settings(&self) -> Result<Settings, Failure> {
         let (mut all, mut sources, mut providers) =
             (Properties::new(), Vec::new(), Providers::Declared);
-        let mut of_profile = Properties::new();
+        let (mut of_profile, mut has_brokers_of_profile) = (Properties::new(), false);
         if let Some(name) = self.name() {
             let profile = Profile::load(&name)?;
             protection::raise(profile.level, &format!("cluster '{name}'"));
@@ -170,6 +174,7 @@ impl Target {
             })?;
             of_profile.push((SERVERS_KEY.to_owned(), brokers.to_owned()));
             if !profile.is_line {
+                has_brokers_of_profile = !self.has_brokers_as_property();
                 sources.push(profile.file.display().to_string());
                 (all, providers) = (profile.properties, Providers::All);
             }
@@ -194,7 +199,7 @@ impl Target {
         }
         let properties = resolved(&all, providers)?;
         let brokers = self.choose_brokers(&properties, &resolved(&of_profile, providers)?)?;
-        Ok(Settings { brokers, properties, source: sources.join(" with ") })
+        Ok(Settings { brokers, has_brokers_of_profile, properties, source: sources.join(" with ") })
     }
 
     fn choose_brokers(
@@ -312,9 +317,9 @@ impl Target {
                 (ClientOptions { connect_timeout: CONNECTION_SETUP, ..options }, REFUSAL)
             }
         };
-        let of_file = self.property(SERVERS_KEY)?.filter(|_| {
-            self.bootstrap_server.is_empty() && self.cluster.is_none() && !self.dir.is_named()
-        });
+        let of_file = self
+            .property(SERVERS_KEY)?
+            .filter(|_| self.bootstrap_server.is_empty() && !self.dir.is_named());
         let is_used =
             |address| options.bootstrap.iter().any(|used| comparable(used) == comparable(address));
         if of_file.is_some_and(|all| !all.split(',').any(is_used)) {
@@ -385,33 +390,5 @@ pub fn warn_of_remote_variable() {
         notice(&visible(&format!(
             "warning: {name} is set, so commands such as 'kraft topics' go to '{value}'; for the local cluster, unset it or pass --dir"
         )));
-    }
-}
-
-/// `host:port,host:port`, which `place` has.
-pub fn addresses(text: &str, place: &str) -> Result<Vec<String>, Failure> {
-    let brokers: Result<_, _> = text.split(',').map(broker_address).collect();
-    brokers.map_err(|why| Failure::usage(format!("cannot use {place}")).because(why))
-}
-
-/// `host:port` from the forms that Java's clients take: `PLAINTEXT://host:port`, and `:port` for this computer.
-pub fn broker_address(text: &str) -> Result<String, String> {
-    let address = text.split_once("://").map_or(text, |(_, address)| address).trim();
-    match address.rsplit_once(':') {
-        Some(("", port)) => host_and_port(&format!("localhost:{port}")),
-        _ => host_and_port(address),
-    }
-}
-
-/// `host:port` of an argument, `[::1]:9092` included; the host is looked up later.
-pub fn host_and_port(text: &str) -> Result<String, String> {
-    let text = text.trim();
-    match text.rsplit_once(':') {
-        Some((host, port))
-            if !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port > 0) =>
-        {
-            Ok(text.to_owned())
-        }
-        _ => Err(format!("'{text}' is not HOST:PORT")),
     }
 }

@@ -48,13 +48,17 @@ pub fn advice(error: &ClientError) -> Option<&'static str> {
             "if the brokers encrypt, pass --command-config FILE with security.protocol=SSL, or \
              SASL_SSL if clients log in; otherwise read the brokers' logs"
         }
+        ClientError::Bootstrap { tried, .. } if tried.contains("during the TLS handshake") => {
+            "if this listener does not encrypt, set security.protocol=PLAINTEXT or SASL_PLAINTEXT, or choose \
+             another port; otherwise read the brokers' logs"
+        }
         ClientError::Handshake { .. } => {
             "pass --command-config FILE: its ssl.truststore.location names the authority of the \
              brokers, and ssl.keystore.location your certificate if they want one ('kraft up \
              --secure' has made DIR/secure/client.properties)"
         }
         ClientError::Login { .. } => {
-            "check sasl.* in the file of --command-config; the broker's log has the reason"
+            "check sasl.* in the profile, in --command-config or in -X; the broker's log has the reason"
         }
         ClientError::Bootstrap { .. } => {
             "check that the brokers run and can be reached from here, or name others with --bootstrap-server"
@@ -69,7 +73,10 @@ pub fn advice(error: &ClientError) -> Option<&'static str> {
         {
             advice_on_timeout(*api)
         }
-        ClientError::Closed { .. } => "check the brokers with 'kraft health', and read their logs",
+        ClientError::Closed { .. } => {
+            "if this listener wants a login, set security.protocol=SASL_SSL or SASL_PLAINTEXT; \
+             otherwise check the brokers with 'kraft health', and read their logs"
+        }
         ClientError::UnknownBroker(_) => "list the brokers with 'kraft brokers list'",
         ClientError::UnknownTopic(name)
             if name.rsplit_once('-').is_some_and(|(_, suffix)| suffix.parse::<u16>().is_ok()) =>
@@ -88,7 +95,18 @@ pub fn advice(error: &ClientError) -> Option<&'static str> {
         ClientError::Response { api: ApiKey::Metadata, code, .. }
             if *code == ErrorCode::InvalidTopic.code() =>
         {
-            "a topic's name has only letters, digits, '.', '_' and '-'; a partition is chosen with --partition N"
+            "a topic's name has only letters, digits, '.', '_' and '-'; a partition is chosen with --partition N, \
+             and 'kraft consume' takes a pattern with --regex"
+        }
+        ClientError::Response { api, code, .. }
+            if *code == ErrorCode::ClusterAuthorizationFailed.code() =>
+        {
+            advice_on_cluster_permission(*api)
+        }
+        ClientError::Response { code, message: Some(message), .. }
+            if *code == ErrorCode::InvalidConfig.code() =>
+        {
+            return advice_on_setting(message).or(advice_on_code(*code));
         }
         ClientError::Response { code, .. } => return advice_on_code(*code),
         ClientError::Version { .. } => {
@@ -96,6 +114,49 @@ pub fn advice(error: &ClientError) -> Option<&'static str> {
         }
         _ => return None,
     })
+}
+
+fn advice_on_cluster_permission(api: ApiKey) -> &'static str {
+    match api {
+        ApiKey::DescribeAcls
+        | ApiKey::DescribeLogDirs
+        | ApiKey::DescribeQuorum
+        | ApiKey::DescribeUserScramCredentials
+        | ApiKey::ListPartitionReassignments => {
+            "you lack a permission, which an administrator adds: 'kraft acls allow USER describe --whole-cluster'"
+        }
+        ApiKey::DescribeConfigs | ApiKey::DescribeClientQuotas | ApiKey::ListConfigResources => {
+            "you lack a permission, which an administrator adds: 'kraft acls allow USER describe-configs --whole-cluster'"
+        }
+        ApiKey::IncrementalAlterConfigs | ApiKey::AlterClientQuotas => {
+            "you lack a permission, which an administrator adds: 'kraft acls allow USER alter-configs --whole-cluster'"
+        }
+        ApiKey::CreateAcls
+        | ApiKey::DeleteAcls
+        | ApiKey::AlterUserScramCredentials
+        | ApiKey::AlterPartitionReassignments
+        | ApiKey::ElectLeaders
+        | ApiKey::UpdateFeatures
+        | ApiKey::UnregisterBroker
+        | ApiKey::AddRaftVoter
+        | ApiKey::RemoveRaftVoter
+        | ApiKey::WriteTxnMarkers => {
+            "you lack a permission, which an administrator adds: 'kraft acls allow USER alter --whole-cluster'"
+        }
+        _ => {
+            "you lack a permission for the cluster: an administrator sees them with 'kraft acls list'"
+        }
+    }
+}
+
+fn advice_on_setting(message: &str) -> Option<&'static str> {
+    if ["retention.hours", "retention.minutes"].iter().any(|key| message.contains(key)) {
+        Some("set the time in the key that ends in .ms, such as retention.ms=12h")
+    } else if message.contains(".ms: Not a number") {
+        Some("a time is a whole number, with at most one of the units ms, s, m, h and d")
+    } else {
+        None
+    }
 }
 
 fn advice_on_timeout(api: ApiKey) -> &'static str {
@@ -140,11 +201,6 @@ fn advice_on_code(code: i16) -> Option<&'static str> {
         }
         ErrorCode::InvalidReplicationFactor => {
             "see the brokers with 'kraft brokers list'; fewer replicas need fewer brokers"
-        }
-
-        ErrorCode::ClusterAuthorizationFailed => {
-            "you lack a permission for the cluster, such as Describe: an administrator sees them with 'kraft acls list', \
-             and adds one with 'kraft acls allow USER describe --whole-cluster'"
         }
         ErrorCode::TopicAuthorizationFailed
         | ErrorCode::GroupAuthorizationFailed

@@ -17,7 +17,7 @@ pub use delay::report_delay;
 pub use failure::{Context, Failure, Report};
 pub use kraft_text::{counted, duration, grouped, size};
 pub use printing::{
-    Format, OutputArgs, clear_screen, hex, line, list, notice, or_dash, overwrite, stdout_failed,
-    stdout_is_terminal, table,
+    Format, OutputArgs, clear_screen, hex, line, list, notice, or_dash, or_unknown, overwrite,
+    stdout_failed, stdout_is_terminal, table,
 };
 pub use visible::{printable, visible};

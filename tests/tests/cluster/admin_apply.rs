@@ -87,6 +87,9 @@ fn a_bad_file_is_refused_with_its_line_and_changes_nothing() {
             "line 3: topic old: the cluster has 1 running broker",
         ),
         ("- name: a\n  config:\n    segment.ms: 1\n    retention.ms: soon", "line 6: topic a"),
+        ("  config:", "line 3: 'config:' has nothing below it"),
+        ("  config: {retention.ms: 1w}", "the units ms, s, m, h and d"),
+        ("  config: {retention.hours: 1}", "retention.ms=12h"),
         ("acls:", "line 3: 'acls:' has nothing below it"),
         ("acls: [{principal: ann, allow: read, topic: a}]", "line 3: 'ann' is not a principal"),
         ("acls: [{principal: 'User:ann', allow: read, topic: a}]", "SECURITY_DISABLED"),
@@ -116,6 +119,9 @@ fn a_local_cluster_gets_productions_topics_with_fewer_replicas() {
 
     ends(&local, 0, "wait");
     write(&local, "topics: [{name: small, partitions: 3, replication_factor: 2}]");
+    ends(&local, 0, "down");
+    assert!(ends(&local, 0, "up -d --apply k.yaml").contains("keeps its replication factor of 1"));
+    ends(&local, 0, "wait");
     ends(&local, 0, "apply k.yaml");
     eventually("there is no difference", || {
         local.output(&["apply", "k.yaml", "--check"]).status.success().then_some(())
@@ -182,7 +188,9 @@ fn acls_and_quotas_are_for_whom_their_user_means() {
 #[test]
 fn a_dry_run_refuses_what_its_user_may_not_do() {
     let local = Local::up(&["--secure", "--combined", "1", "--topic", "a", "--topic", "b"]);
+    ends(&local, 0, "users certificate ann --dry-run");
     let ann = local.json(&["users", "certificate", "ann"]);
+    ends(&local, 1, "users certificate ann --dry-run");
     let as_ann = |code, line: &str| {
         ends(
             &local,
@@ -197,4 +205,119 @@ fn a_dry_run_refuses_what_its_user_may_not_do() {
     assert!(as_ann(0, "export").contains("# the settings of topic 'a' are missing"));
     ends(&local, 0, "acls allow CN=ann delete --whole-cluster");
     as_ann(0, "topics delete a b");
+}
+
+#[test]
+fn a_new_factor_is_checked_with_the_files_minimum_and_with_running_moves() {
+    let local = Local::up(&["--combined", "3"]);
+    let declare = |factor, config| {
+        write(
+            &local,
+            &format!(
+                "topics: [{{name: t, partitions: 2, replication_factor: {factor}, config: {{{config}}}}}]"
+            ),
+        )
+    };
+    let shows = |text: &str| {
+        eventually(text, || {
+            let said = local.output(&["apply", "k.yaml", "--check"]).stdout;
+            String::from_utf8_lossy(&said).contains(text).then_some(())
+        })
+    };
+    declare(3, "min.insync.replicas: 3");
+    ends(&local, 0, "apply k.yaml");
+    ends(&local, 0, "wait");
+    declare(2, "min.insync.replicas: 1");
+    ends(&local, 0, "apply k.yaml");
+    shows("nothing to change");
+    // The brokers' own minimum is 2.
+    for config in ["min.insync.replicas: 2", ""] {
+        declare(1, config);
+        assert!(
+            ends(&local, 1, "apply k.yaml --delete settings").contains("so nothing is changed")
+        );
+    }
+
+    ends(&local, 0, "partitions move t --to 1,2");
+    // At this rate the move lasts longer than the test.
+    local.feed(
+        &["produce", "t", "--partition", "0"],
+        format!("{:1000}\n", 1).repeat(4_000).as_bytes(),
+    );
+    let partitions =
+        [0, 1].map(|index| json!({ "topic": "t", "partition": index, "replicas": [1, 2, 3] }));
+    write(&local, &json!({ "version": 1, "partitions": partitions }).to_string());
+    ends(
+        &local,
+        0,
+        "kafka-reassign-partitions --execute --throttle 1000 --reassignment-json-file k.yaml",
+    );
+    declare(3, "min.insync.replicas: 3");
+    shows("replication_factor 2 to 3 -> 3");
+    assert!(ends(&local, 1, "apply k.yaml").contains("other moves are running"));
+    assert!(ends(&local, 0, "export").contains("# some partitions of topic 't'"));
+}
+
+#[test]
+fn addresses_settle_and_what_brokers_cannot_validate_is_foreseen() {
+    let settings = [
+        "--set",
+        AUTHORIZER,
+        "--set=super.users=User:ANONYMOUS",
+        "--set=delete.topic.enable=false",
+    ];
+    let local = Local::plaintext(
+        &[&settings[..], &["--combined=1", "--topic=orders"]].concat(),
+        "its clients are anonymous",
+    );
+    let acl = |host| {
+        format!(
+            "acls: [{{principal: 'Role:ops', allow: read, topic: o, cluster: true, prefixed: true, host: '{host}'}}]"
+        )
+    };
+    let long = "0:0:0:0:0:0:0:1";
+    write(
+        &local,
+        &format!("{}\nquotas: [{{ip: '{long}', connection_creation_rate: 500}}]", acl(long)),
+    );
+    ends(&local, 0, "apply k.yaml");
+    ends(&local, 0, "apply k.yaml --check --delete acls,quotas");
+    assert!(ends(&local, 0, "acls remove --user Role:ops --whole-cluster").contains("1 removed"));
+
+    let before = exported(&local);
+    write(&local, &format!("topics: [{{name: order}}]\n{}", acl("10.0.0.0/8")));
+    let said = ends(&local, 1, "apply k.yaml --delete topics");
+    for part in ["did you mean 'orders'?", "is not an IP address", "delete.topic.enable=false"] {
+        assert!(said.contains(part), "{said}");
+    }
+    assert_eq!(exported(&local), before);
+    ends(&local, 1, "topics delete orders --dry-run");
+    ends(&local, 1, "acls allow ann read --topic orders --host localhost --dry-run");
+    ends(&local, 0, "topics alter orders --set cleanup.policy=[compact,delete]");
+    ends(&local, 0, "run --combined 1 --secure --apply k.yaml -- true");
+}
+
+#[test]
+fn a_user_with_some_rights_makes_all_of_a_file_or_nothing() {
+    let local = Local::up(&["--secure", "--combined", "2"]);
+    let ann = local.json(&["users", "certificate", "ann"]);
+    let login = format!("--command-config {}", ann["properties"].as_str().expect("a path"));
+    let as_ann = |code, line: &str| ends(&local, code, &format!("{line} {login}"));
+    ends(&local, 0, "topics create orders -r 1 -c min.insync.replicas=1");
+    ends(&local, 0, "acls allow CN=ann alter create --topic * --whole-cluster");
+    ends(&local, 0, "wait");
+    let said = ends(&local, 0, "acls allow ap read --topic ordres --dry-run");
+    assert!(said.contains("mean 'app'?") && said.contains("mean 'orders'?"), "{said}");
+    assert!(as_ann(1, "quotas set --user x producer_byte_rate=1").contains("USER alter-configs"));
+
+    write(&local, "topics: [{name: new}, {name: orders, replication_factor: 2}]");
+    let said = as_ann(1, "apply k.yaml");
+    assert!(said.contains("ALTER_CONFIGS") && said.contains("0 of 2 changes made"), "{said}");
+    as_ann(1, "topics alter orders -r 2 --dry-run");
+    as_ann(0, "apply k.yaml --throttle none");
+
+    ends(&local, 0, "acls allow zed alter --whole-cluster --transactional-id x");
+    write(&local, "acls: []");
+    assert!(as_ann(0, "apply k.yaml --delete acls").contains("User:CN=ann loses an ACL"));
+    eventually("no ACL is left", || (exported(&local)["acls"] == json!([])).then_some(()));
 }

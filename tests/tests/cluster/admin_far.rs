@@ -306,3 +306,20 @@ fn a_busy_registry_is_asked_again_until_the_timeout() {
     said(&local, 0, &list);
     says(&local, 1, &list, &["429 Too Many Requests", "limits its requests"]);
 }
+
+#[test]
+fn a_fenced_broker_is_not_asked_for_its_groups() {
+    let local = Local::up(&[
+        "--controllers=1",
+        "--brokers=2",
+        "--set=broker.session.timeout.ms=3000",
+        "--set=broker.heartbeat.interval.ms=500",
+    ]);
+    local.run(&["pause", "3"]);
+    eventually("only broker 3 is fenced", || {
+        let brokers = &local.json(&["brokers", "list"])["brokers"];
+        (brokers[0]["fenced"] == false && brokers[1]["fenced"] == true).then_some(())
+    });
+    local.run(&["groups", "list", "--timeout-ms", "6000"]);
+    local.run(&["resume", "3"]);
+}

@@ -71,7 +71,12 @@ fn production(protection: &str) -> (Local, User) {
 #[test]
 fn no_way_changes_a_read_only_cluster() {
     let (_cluster, user) = production("--read-only");
+    user.runs(
+        "echo line=$BROKER > kraft/clusters.properties && kraft clusters add other -b 127.0.0.1:1",
+    );
     for command in [
+        "topics delete orders --cluster line",
+        "topics delete orders --cluster other -X bootstrap.servers=$BROKER",
         "topics delete orders --yes",
         "topics delete orders -b $BROKER",
         "topics create new -X kraft.read.only=false",
@@ -95,6 +100,11 @@ fn no_way_changes_a_read_only_cluster() {
     user.runs("kraft topics describe && kraft groups list && kraft quorum status && kraft clusters test prod");
     assert!(!user.runs("kraft topics list").contains("new"));
     assert_eq!(user.runs("kraft consume orders --from-beginning -e"), "first\n");
+    user.write(
+        "kraft/clusters/prod.properties",
+        "bootstrap.servers=${env:BROKER}\nkraft.read.only=true",
+    );
+    user.fails("kraft topics delete orders -b $BROKER", "cluster 'prod' is read-only");
     user.runs("kraft clusters add admin -b $BROKER && kraft topics delete orders --cluster admin");
 }
 
@@ -189,6 +199,7 @@ fn the_files_of_other_clients_and_of_managed_services_log_in() {
         user.runs("kraft clusters add it --replace --command-config client && cd / && kraft clusters test it && kraft kafka-topics --list --cluster it");
     }
     user.fails(&format!("{list} -X sasl.username=app"), "set both");
+    user.fails(&format!("{list} -X sasl.password=other"), "set both");
     user.fails(&format!("unset PW; {list}"), "the variable PW is not set");
     user.check(
         &format!("{list} -X enable.ssl.certificate.verification=false"),
@@ -215,6 +226,9 @@ fn consume_takes_a_pattern_an_end_and_the_registry_of_the_profile() {
     user.check("kraft consume log-a -g readers --until 1700000060", true, "old\ncluster");
     assert!(user.runs("kraft consume log-a -g readers -e").starts_with("new\n"));
     user.fails("kraft consume --regex log -e", "no topic");
+    user.check("kraft consume --regex log-a log -e", true, "'log' matches no topic");
+    user.check("kraft consume log-a -o @10m --until 1h", true, "not later than --offset");
+    user.check("kraft consume log-a --until 10", true, "in 1970");
     user.check(
         "kraft consume orders -e -X group.id=billing",
         true,
@@ -242,4 +256,31 @@ fn bash_completes_names_and_runs_none() {
     assert_eq!(offered("kraft consume --group "), "\\$\\(\\>made\\)\n");
     assert_eq!(offered("kraft topics list --cluster "), "\\$\\(\\>made\\) prod\n");
     user.runs("! grep -F '>made' script && test ! -e made");
+}
+
+#[test]
+fn a_mistaken_address_does_not_lead_to_the_cluster_of_the_variable() {
+    let (_cluster, user) = production("");
+    for option in ["brokers=127.0.0.1:1", "bootstrap.server=127.0.0.1:1", "bootstrap.servers="] {
+        user.fails(&format!("kraft topics delete orders -X {option}"), "bootstrap.servers");
+    }
+    user.fails("kraft rpk topic list", "KRAFT_CLUSTER is set");
+    user.fails(
+        "kraft topics describe orders -X security.protocol=SSL --timeout-ms 3000",
+        "if this listener does not encrypt",
+    );
+}
+
+#[test]
+fn a_silent_bootstrap_server_leaves_time_for_the_next_one() {
+    let (_cluster, user) = production("");
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").expect("some port is free");
+    let first = silent.local_addr().expect("it is bound");
+    user.check(
+        &format!(
+            "kraft topics list -b {first},$BROKER -X socket.connection.setup.timeout.ms=30000"
+        ),
+        true,
+        "orders",
+    );
 }

@@ -102,7 +102,7 @@ fn a_number_of_partitions_that_has_no_effect_causes_a_warning() {
     assert!(output.status.success(), "{output:?}");
     assert_eq!(
         String::from_utf8_lossy(&output.stderr),
-        "warning: --topic a:5 has no effect, because the topic exists with 2 partitions\n"
+        "warning: topic 'a' stays as it is, with 2 partitions\n"
     );
 }
 

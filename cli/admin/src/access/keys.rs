@@ -1,5 +1,6 @@
 //! The keys of clients: how those of several sources are merged, and which of them have no effect.
 
+use kraft_model::metadata::config::nearest;
 use kraft_output::{Failure, notice};
 
 /// Of equal keys the last counts.
@@ -36,6 +37,15 @@ const OF_RECORDS: &str = "acks compression.type enable.idempotence transactional
 const TUNING: &str = "ms bytes size memory retries socket dns poll flight fetch queue api log log_level \
     metrics type peer";
 
+/// Each of these keys of rpk's `-X` has another name in Kafka's clients.
+const OF_RPK: [(&str, &str); 5] = [
+    ("brokers", SERVERS_KEY),
+    ("user", "sasl.username"),
+    ("pass", "sasl.password"),
+    ("tls.enabled", PROTOCOL_KEY),
+    ("registry.hosts", REGISTRY_KEY),
+];
+
 /// Returns the trimmed value of a key, unless it is empty.
 pub fn value_of<'a>(properties: &'a [(String, String)], key: &str) -> Option<&'a str> {
     let (_, value) = properties.iter().rfind(|(known, _)| known == key)?;
@@ -45,7 +55,27 @@ pub fn value_of<'a>(properties: &'a [(String, String)], key: &str) -> Option<&'a
 /// Parses the values of `-X`. Its error does not repeat one, which may be a password.
 pub fn of_options(options: &[String]) -> Result<Properties, Failure> {
     let pairs: Result<_, _> = options.iter().map(|option| crate::key_value(option)).collect();
-    Ok(merged(Vec::new(), pairs.map_err(|_| Failure::usage("each -X needs KEY=VALUE"))?))
+    let given = merged(Vec::new(), pairs.map_err(|_| Failure::usage("each -X needs KEY=VALUE"))?);
+    // After a mere warning, the command would go on with another cluster or another user.
+    for (key, value) in &given {
+        let of_rpk = OF_RPK.iter().find(|(theirs, _)| theirs == key).map(|(_, ours)| *ours);
+        match of_rpk
+            .or(nearest(key, [SERVERS_KEY, "metadata.broker.list", REGISTRY_KEY].into_iter()))
+        {
+            Some(meant) if meant != key => {
+                return Err(
+                    Failure::usage(format!("-X has no key '{key}'")).next(format!("write {meant}"))
+                );
+            }
+            Some(SERVERS_KEY) if value.trim().is_empty() => {
+                return Err(
+                    Failure::usage(format!("-X {SERVERS_KEY} is empty")).next("give it HOST:PORT")
+                );
+            }
+            _ => {}
+        }
+    }
+    Ok(given)
 }
 
 /// Lets `later` override `all`. Keys for which librdkafka has a second name get Java's.

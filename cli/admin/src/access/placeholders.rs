@@ -29,35 +29,47 @@ pub fn resolved(
 ) -> Result<Properties, Failure> {
     let mut all = Properties::new();
     for (key, value) in properties {
-        let (mut done, mut rest) = (String::new(), value.as_str());
-        while let Some((before, opened)) = rest.split_once("${")
-            && let Some((inside, after)) = opened.split_once('}')
-        {
-            let text = match replacement(inside, properties, providers) {
-                Ok(text) => text,
-                Err(Unresolved::Missing(why))
-                    if key.starts_with("sasl.") || key.starts_with("ssl.") =>
-                {
+        let (value, left) = filled(value, properties, providers);
+        for unresolved in &left {
+            let why = match unresolved {
+                Unresolved::Missing(why) if key.starts_with("sasl.") || key.starts_with("ssl.") => {
                     return Err(Failure::usage(format!("cannot replace the placeholder in {key}"))
                         .because(why));
                 }
-                Err(unresolved) => {
-                    let why = match &unresolved {
-                        Unresolved::Missing(why) => why,
-                        Unresolved::NoProvider => {
-                            "it needs the form ${env:NAME}, and config.providers=env"
-                        }
-                    };
-                    notice(&format!("warning: the placeholder in {key} is not replaced: {why}"));
-                    format!("${{{inside}}}")
-                }
+                Unresolved::Missing(why) => why,
+                Unresolved::NoProvider => "it needs the form ${env:NAME}, and config.providers=env",
             };
-            done.extend([before, &text]);
-            rest = after;
+            notice(&format!("warning: the placeholder in {key} is not replaced: {why}"));
         }
-        all.push((key.clone(), done + rest));
+        all.push((key.clone(), value));
     }
     Ok(all)
+}
+
+/// Returns one value of a profile that the command does not use. A placeholder without a value stays.
+pub fn resolved_value(properties: &[(String, String)], key: &str) -> Option<String> {
+    let (value, _) = filled(value_of(properties, key)?, properties, Providers::All);
+    Some(value)
+}
+
+/// Also returns the reason for each placeholder that stays.
+fn filled(
+    value: &str,
+    properties: &[(String, String)],
+    providers: Providers,
+) -> (String, Vec<Unresolved>) {
+    let (mut done, mut rest, mut left) = (String::new(), value, Vec::new());
+    while let Some((before, opened)) = rest.split_once("${")
+        && let Some((inside, after)) = opened.split_once('}')
+    {
+        let text = replacement(inside, properties, providers).unwrap_or_else(|unresolved| {
+            left.push(unresolved);
+            format!("${{{inside}}}")
+        });
+        done.extend([before, &text]);
+        rest = after;
+    }
+    (done + rest, left)
 }
 
 enum Unresolved {

@@ -7,22 +7,26 @@ use futures_util::future::join_all;
 use kraft_client::{AlterOp, Client, ClientError, NewTopic, ResourceKind};
 use kraft_model::access::Acl;
 use kraft_model::quota::QuotaChange;
-use kraft_output::{Context, Failure, counted, visible};
+use kraft_output::{Context, Failure, advice, counted, visible};
 
-use crate::placement::{Survey, plans};
+use super::moves::NewFactor;
+use crate::placement::{Plan, Survey};
+use crate::requests::preconditions::{check_plan_permissions, check_topic_deletion_enabled};
 use crate::requests::{acls, configs, topics};
 
 /// So many requests are on their way at once.
 const OVERLAPPING: usize = 32;
 /// ACLs go together, because the first ones may take from the client its right to add the others.
 const ACLS_PER_REQUEST: usize = 5_000;
+/// The controller searches all ACLs for each one that is removed.
+const REMOVALS_PER_REQUEST: usize = 500;
 const SHOWN_REFUSALS: usize = 10;
 
 pub enum Change {
     CreateTopic(NewTopic),
     Settings { topic: String, changes: Vec<AlterOp> },
     Quota(QuotaChange),
-    Replicas { topic: String, factor: usize },
+    Replicas(NewFactor),
     Partitions { topic: String, count: i32 },
     DeleteTopic(String),
     AddAcl(Acl),
@@ -43,11 +47,12 @@ impl Change {
     pub(super) fn turn(&self) -> u8 {
         match self {
             Change::CreateTopic(_) | Change::Settings { .. } | Change::Quota(_) => 0,
-            Change::Replicas { .. } => 1,
+            Change::Replicas(_) => 1,
             Change::Partitions { .. } => 2,
             Change::DeleteTopic(_) => 3,
             Change::AddAcl(_) => 4,
-            Change::RemoveAcl(_) => 5,
+            Change::RemoveAcl(acl) if !acls::permits_changing_acls(acl) => 5,
+            Change::RemoveAcl(_) => 6,
         }
     }
 
@@ -87,8 +92,7 @@ impl Change {
             }
             (Change::DeleteTopic(topic), true) => topics::validate_deletion(client, topic).await,
             (Change::DeleteTopic(topic), false) => client.delete_topic(topic).await.map(drop),
-            (Change::RemoveAcl(acl), false) => client.delete_acls(&acls::only(acl)).await.map(drop),
-            (Change::Replicas { .. } | Change::AddAcl(_) | Change::RemoveAcl(_), _) => Ok(()),
+            (Change::Replicas(_) | Change::AddAcl(_) | Change::RemoveAcl(_), _) => Ok(()),
         }
     }
 }
@@ -107,40 +111,22 @@ impl Step {
 }
 
 /// Fails, with every reason, if the cluster would refuse any of the steps.
-pub async fn check(client: &Client, steps: &[Step]) -> Result<(), Failure> {
+pub async fn check(client: &Client, steps: &[Step], is_throttled: bool) -> Result<(), Failure> {
     let unchecked = || "cannot check the changes, so none is made".to_owned();
-    let mut refusals = collisions(steps);
+    let (mut refusals, mut next) = (collisions(steps), None);
     for some in steps.chunks(OVERLAPPING) {
         let results = join_all(some.iter().map(|step| step.change.send(client, true))).await;
         for (step, result) in some.iter().zip(results) {
             match result {
                 Err(error) if !error.is_retriable() => {
-                    refusals.push(step.refusal(&error.to_string()))
+                    next = next.or(advice(&error));
+                    refusals.push(step.refusal(&error.to_string()));
                 }
                 result => result.doing(unchecked)?,
             }
         }
     }
-    let mut survey = None;
-    for step in steps {
-        let Change::Replicas { topic, factor } = &step.change else { continue };
-        let survey = match &survey {
-            Some(survey) => survey,
-            None => survey.insert(Survey::of(client).await?),
-        };
-        refusals.extend(
-            plans::factor(survey, topic, *factor)
-                .err()
-                .map(|failure| step.refusal(failure.reason())),
-        );
-    }
-    if let Some(step) =
-        steps.iter().find(|step| matches!(step.change, Change::AddAcl(_) | Change::RemoveAcl(_)))
-    {
-        refusals.extend(
-            acls::validate_change(client).await.err().map(|error| step.refusal(&error.to_string())),
-        );
-    }
+    refusals.extend(foreseen_refusals(client, steps, is_throttled).await?);
     if refusals.is_empty() {
         return Ok(());
     }
@@ -149,7 +135,48 @@ pub async fn check(client: &Client, steps: &[Step]) -> Result<(), Failure> {
         counted(refusals.len(), "change")
     );
     refusals.truncate(SHOWN_REFUSALS);
-    Err(Failure::new(what).because(refusals.join("\n        ")))
+    let failure = Failure::new(what).because(refusals.join("\n        "));
+    Err(match next {
+        Some(advice) => failure.next(advice),
+        None => failure,
+    })
+}
+
+/// Checks what brokers cannot validate. What holds for all steps of a turn is checked at the first one.
+async fn foreseen_refusals(
+    client: &Client,
+    steps: &[Step],
+    is_throttled: bool,
+) -> Result<Vec<String>, Failure> {
+    let (mut refusals, mut survey, mut turn) = (Vec::new(), Survey::default(), None);
+    for step in steps {
+        let is_first = turn.replace(step.change.turn()) != Some(step.change.turn());
+        let mut result = match &step.change {
+            Change::Replicas(new) => {
+                if is_first {
+                    survey = Survey::of(client).await?;
+                }
+                match new.foresee(client, &mut survey).await {
+                    Ok(plan) => {
+                        check_plan_permissions(client, &plan, is_throttled, &step.text).await
+                    }
+                    Err(failure) => Err(failure),
+                }
+            }
+            Change::DeleteTopic(_) if is_first => {
+                check_topic_deletion_enabled(client, &step.text).await
+            }
+            Change::AddAcl(_) | Change::RemoveAcl(_) if is_first => {
+                acls::validate_change(client, &step.text).await
+            }
+            _ => Ok(()),
+        };
+        if let Change::AddAcl(acl) = &step.change {
+            result = result.and(acls::check_host(client, acl).await);
+        }
+        refusals.extend(result.err().map(|failure| step.refusal(failure.reason())));
+    }
+    Ok(refusals)
 }
 
 /// Brokers validate each new topic alone, and so would not see that two of them collide.
@@ -163,30 +190,37 @@ fn collisions(steps: &[Step]) -> Vec<String> {
 }
 
 /// Makes the steps, and appends to `made` whether each has succeeded. After a failure it begins no other one.
-/// `move_replicas` gives a topic a replication factor.
 pub async fn make(
     client: &Client,
     steps: &[Step],
     made: &mut Vec<bool>,
-    move_replicas: impl AsyncFn(&str, usize) -> Result<(), Failure>,
+    move_replicas: impl AsyncFn(&Plan) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
     for turn in steps.chunk_by(|one, other| one.change.turn() == other.change.turn()) {
         let at_once = match turn[0].change {
-            Change::Replicas { .. } => 1,
+            Change::Replicas(_) => 1,
             Change::AddAcl(_) => ACLS_PER_REQUEST,
+            Change::RemoveAcl(_) => REMOVALS_PER_REQUEST,
             _ => OVERLAPPING,
         };
         for some in turn.chunks(at_once) {
-            let mut added = Vec::new();
+            let (mut added, mut removed) = (Vec::new(), Vec::new());
             for step in some {
                 match &step.change {
-                    Change::Replicas { topic, factor } => move_replicas(topic, *factor).await?,
+                    Change::Replicas(new) => move_replicas(&new.plan(client).await?).await?,
+                    Change::RemoveAcl(acl) => removed.push(acls::only(acl)),
                     Change::AddAcl(acl) => added.push(acl.clone()),
                     _ => {}
                 }
             }
             if !added.is_empty() {
                 acls::add(client, &added, false).await?;
+            }
+            if !removed.is_empty() {
+                client
+                    .delete_acls_by_filters(&removed)
+                    .await
+                    .doing(|| "cannot remove the ACLs".to_owned())?;
             }
             let results = join_all(some.iter().map(|step| step.change.send(client, false))).await;
             made.extend(results.iter().map(Result::is_ok));

@@ -27,6 +27,8 @@ pub(super) struct Placed<T> {
 pub(super) struct Topic {
     pub partitions: Option<i32>,
     pub replication_factor: Option<i16>,
+    /// Some partitions in a cluster have only so many replicas, or have so many before or after a running move.
+    pub fewer_replicas: Option<i16>,
     pub config: Option<BTreeMap<String, Placed<String>>>,
     pub place: Place,
 }
@@ -44,7 +46,7 @@ pub(super) fn key_of(resource: ResourceType) -> &'static str {
 }
 
 /// Brokers and registries create these topics themselves. They are neither exported nor deleted.
-pub(super) fn is_internal(topic: &str) -> bool {
+pub fn is_internal(topic: &str) -> bool {
     topic == SCHEMAS_TOPIC
         || ["__", "_confluent", "_redpanda"].iter().any(|prefix| topic.starts_with(prefix))
 }

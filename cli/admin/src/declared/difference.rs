@@ -1,15 +1,20 @@
 //! The changes that make a cluster what a file declares.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 use kraft_client::{AlterOp, Client, NewTopic};
+use kraft_model::access::{Acl, PatternType, ResourceType};
 use kraft_model::metadata::config::topic_key;
-use kraft_model::quota::QuotaChange;
+use kraft_model::quota::{Entity, Name, QuotaChange};
 use kraft_output::{Context, Failure};
 
 use super::change::{Change, Step};
 use super::declaration::{Declaration, Part, Topic, is_internal, is_of_a_move};
+use super::moves::NewFactor;
 use super::observe;
+use crate::requests::acls::is_kraft;
+use crate::typos;
 
 pub struct Difference {
     /// They are in the order in which they are made.
@@ -51,6 +56,29 @@ impl Difference {
         difference.compare_acls(client, wanted).await?;
         difference.steps.sort_by_key(|step| step.change.turn());
         Ok(difference)
+    }
+
+    /// Warns of a new topic that resembles one which the file lacks, and of a new ACL whose topic resembles another.
+    pub fn warn_of_typing_errors(&self, wanted: &Declaration) {
+        let mut others = Vec::from_iter(
+            self.undeclared.iter().filter(|(part, _)| *part == Part::Topics).map(|(_, name)| name),
+        );
+        let (mut created, mut in_acls) = (Vec::new(), BTreeSet::new());
+        for step in &self.steps {
+            match &step.change {
+                Change::DeleteTopic(name) => others.push(name),
+                Change::CreateTopic(topic) => created.push(&topic.name),
+                Change::AddAcl(Acl { on, .. })
+                    if (on.resource, on.pattern) == (ResourceType::Topic, PatternType::Literal) =>
+                {
+                    in_acls.insert(&on.name);
+                }
+                _ => {}
+            }
+        }
+        created.iter().for_each(|name| typos::warn("topic", name, others.iter().copied()));
+        others.extend(wanted.topics.iter().flat_map(BTreeMap::keys));
+        in_acls.iter().for_each(|name| typos::warn("topic", name, others.iter().copied()));
     }
 
     fn add(&mut self, change: Change, place: &str, text: String) {
@@ -143,20 +171,29 @@ impl Difference {
                 format!("topic {name}: partitions {from} -> {count}"),
             );
         }
-        if let Some((from, to)) = present
-            .replication_factor
-            .zip(wanted.replication_factor)
-            .filter(|(from, to)| from != to)
+        let settings = self.compare_settings(name, wanted, present);
+        if let Some((most, to)) = present.replication_factor.zip(wanted.replication_factor)
+            && (most != to || present.fewer_replicas.is_some())
         {
-            let change = Change::Replicas { topic: topic(), factor: to.unsigned_abs().into() };
+            let from = present
+                .fewer_replicas
+                .map_or(most.to_string(), |fewest| format!("{fewest} to {most}"));
             self.add(
-                change,
+                Change::Replicas(NewFactor {
+                    topic: topic(),
+                    factor: to.unsigned_abs().into(),
+                    settings,
+                }),
                 &wanted.place,
                 format!("topic {name}: replication_factor {from} -> {to}"),
             );
         }
+    }
+
+    /// Returns the changes for which it has added a step.
+    fn compare_settings(&mut self, name: &str, wanted: &Topic, present: &Topic) -> Vec<AlterOp> {
         let Some((settings, found)) = wanted.config.as_ref().zip(present.config.as_ref()) else {
-            return;
+            return Vec::new();
         };
         let (mut changes, mut texts) = (Vec::new(), Vec::new());
         for (key, setting) in settings {
@@ -176,11 +213,12 @@ impl Difference {
         }
         if !changes.is_empty() {
             self.add(
-                Change::Settings { topic: topic(), changes },
+                Change::Settings { topic: name.to_owned(), changes: changes.clone() },
                 &wanted.place,
                 format!("topic {name}: {}", texts.join(", ")),
             );
         }
+        changes
     }
 
     async fn compare_quotas(
@@ -196,7 +234,10 @@ impl Difference {
             .await
             .doing(|| "cannot list the quotas".to_owned())?;
         for (key @ (entity, kind), rate) in wanted {
-            let before = present.remove(key).map(|before| before.value.get());
+            let ip = entity.ip.as_ref().map(|ip| Name::new(ip.text().map(shortest).as_deref()));
+            let stored = (Entity { ip, ..entity.clone() }, *kind);
+            let before = present.remove(key).or_else(|| present.remove(&stored));
+            let before = before.map(|before| before.value.get());
             if before != Some(rate.value.get()) {
                 let before = before.map_or("(none)".to_owned(), |before| before.to_string());
                 let change =
@@ -230,7 +271,12 @@ impl Difference {
             .doing(|| "cannot list the ACLs".to_owned())?
             .unwrap_or_default();
         for (acl, place) in wanted {
-            if present.remove(acl).is_none() {
+            let mut stored = acl.clone();
+            // To Apache Kafka, two notations of one address are two hosts.
+            if shortest(&acl.entry.host) != acl.entry.host && is_kraft(client).await? {
+                stored.entry.host = shortest(&acl.entry.host);
+            }
+            if present.remove(&stored).is_none() {
                 self.add(Change::AddAcl(acl.clone()), place, format!("ACL {acl}"));
             }
         }
@@ -247,4 +293,9 @@ impl Difference {
 /// A value as brokers describe it: `.5` is `0.5`.
 fn normal(key: &str, value: &str) -> String {
     topic_key(key).map_or(value.trim().to_owned(), |key| key.kind.normal(value))
+}
+
+/// Returns the notation in which kraft's brokers store an address: `0:0:0:0:0:0:0:1` is `::1`.
+fn shortest(host: &str) -> String {
+    host.parse().map_or(host.to_owned(), |address: IpAddr| address.to_canonical().to_string())
 }

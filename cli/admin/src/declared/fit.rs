@@ -3,15 +3,14 @@
 use std::collections::BTreeSet;
 
 use kraft_client::{Client, ResourceKind};
-use kraft_model::metadata::config::{TOPIC_KEYS, checked, nearest, topic_key};
-use kraft_output::{Context, Failure, counted, notice};
+use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, TOPIC_KEYS, checked, nearest, topic_key};
+use kraft_output::{Context, Failure, counted, notice, visible};
 
 use super::change::{check, make};
 use super::declaration::{Declaration, Topic};
 use super::difference::Difference;
 use super::observe;
-
-const MIN_ISR: &str = "min.insync.replicas";
+use crate::requests::acls::has_valid_host;
 
 /// With `keeps_topics`, those that exist stay as they are: a fixture has made them.
 pub async fn apply_to_local(
@@ -24,19 +23,25 @@ pub async fn apply_to_local(
     let mut left_out = BTreeSet::new();
     for (name, topic) in wanted.topics.iter_mut().flatten() {
         fit(topic, present.brokers.len() as i16, &mut left_out);
-        if present.topics.contains_key(name) {
-            topic.replication_factor = None;
-            if keeps_topics {
-                notice(&format!(
-                    "topic '{name}' exists beside a fixture, so --apply leaves it as it is"
-                ));
-                *topic = Topic::default();
-            }
+        let Some(found) = present.topics.get(name) else { continue };
+        if keeps_topics {
+            notice(&format!(
+                "topic '{name}' exists beside a fixture, so --apply leaves it as it is"
+            ));
+            *topic = Topic::default();
+        }
+        let replicas = found.partitions.first().map_or(0, |first| first.replicas.len());
+        if let Some(factor) =
+            topic.replication_factor.take().filter(|factor| *factor as usize != replicas)
+        {
+            notice(&format!(
+                "warning: topic '{name}' keeps its replication factor of {replicas}; 'kraft topics alter {name} --replication-factor {factor}' changes it"
+            ));
         }
     }
     if !left_out.is_empty() {
         notice(&format!(
-            "warning: --apply leaves out settings that kraft lacks: {}",
+            "warning: --apply leaves out settings that kraft does not accept: {}",
             Vec::from_iter(left_out).join(", ")
         ));
     }
@@ -48,9 +53,17 @@ pub async fn apply_to_local(
         ));
         wanted.acls = None;
     }
+    if let Some(acls) = &mut wanted.acls {
+        for acl in acls.keys().filter(|acl| !has_valid_host(acl)) {
+            notice(&visible(&format!(
+                "warning: --apply leaves out the ACL {acl}, because kraft needs an IP address"
+            )));
+        }
+        acls.retain(|acl, _| has_valid_host(acl));
+    }
     let steps = Difference::of(client, &wanted, &[]).await?.steps;
-    check(client, &steps).await?;
-    make(client, &steps, &mut Vec::new(), async |_, _| {
+    check(client, &steps, false).await?;
+    make(client, &steps, &mut Vec::new(), async |_| {
         unreachable!("existing topics keep their replicas")
     })
     .await
@@ -59,14 +72,14 @@ pub async fn apply_to_local(
 fn fit(topic: &mut Topic, brokers: i16, left_out: &mut BTreeSet<String>) {
     topic.replication_factor = topic.replication_factor.map(|factor| factor.min(brokers));
     let Some(config) = &mut topic.config else { return };
-    if let Some(least) = config.get_mut(MIN_ISR)
+    if let Some(least) = config.get_mut(MIN_INSYNC_REPLICAS)
         && least.value.parse().is_ok_and(|least: i16| least > brokers)
     {
         least.value = brokers.to_string();
     }
     config.retain(|key, setting| {
         let is_foreign = is_of_other_brokers(key, &setting.value);
-        left_out.extend(is_foreign.then(|| key.clone()));
+        left_out.extend(is_foreign.then(|| format!("{key}={}", setting.value)));
         !is_foreign
     });
 }

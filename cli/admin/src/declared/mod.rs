@@ -13,12 +13,14 @@ mod change;
 mod declaration;
 mod difference;
 mod fit;
+mod moves;
 mod observe;
 mod read;
 mod write;
 
 pub use change::{Change, Step, check, make};
-pub use declaration::{Declaration, Part};
+pub use declaration::{Declaration, Part, is_internal};
 pub use difference::Difference;
 pub use fit::apply_to_local;
+pub use moves::NewFactor;
 pub use observe::{Observed, export};

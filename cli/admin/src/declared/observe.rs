@@ -1,12 +1,12 @@
 //! Asks a cluster for its topics, ACLs and quotas.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use kraft_client::{Client, ClientError};
+use kraft_client::{Client, ClientError, within};
 use kraft_model::ErrorCode;
 use kraft_model::access::Acl;
 use kraft_model::quota::{Entity, Name, QuotaKind, Rate};
-use kraft_output::{Context, Failure};
+use kraft_output::{Context, Failure, notice, visible};
 
 use super::declaration::{Declaration, Part, Place, Placed, Topic, is_internal, is_of_a_move};
 use crate::requests::{acls, quotas};
@@ -30,6 +30,11 @@ pub async fn export(
         found.retain(|name, _| is_exported(name));
         for config in found.values_mut().filter_map(|topic| topic.config.as_mut()) {
             config.retain(|key, _| !is_of_a_move(key));
+        }
+        for (name, topic) in &found {
+            gaps.extend(topic.fewer_replicas.map(|count| format!(
+                "some partitions of topic '{name}' have a replication factor of only {count}, or are moving from or to that"
+            )));
         }
         declaration.topics = Some(found);
     }
@@ -67,6 +72,17 @@ pub(super) async fn topics(
     gaps: &mut Vec<String>,
 ) -> Result<BTreeMap<String, Topic>, Failure> {
     let failed = || "cannot list the topics".to_owned();
+    // The first connection may take the whole timeout.
+    client.metadata(Some(&[])).await.doing(failed)?;
+    let moves = match within(client.options().total_timeout / 6, client.reassignments()).await {
+        Ok(moves) => moves,
+        // Managed services and users with few rights never see moves.
+        Err(error) if error.is_withheld() => BTreeMap::new(),
+        Err(error) => {
+            notice(&visible(&format!("warning: it is unknown which partitions move: {error}")));
+            BTreeMap::new()
+        }
+    };
     let metadata = client.metadata(None).await.doing(failed)?;
     let names = Vec::from_iter(
         metadata.topics.keys().map(String::as_str).filter(|name| needs_config(name)),
@@ -74,11 +90,22 @@ pub(super) async fn topics(
     let mut configs = client.topic_configs(&names).await.doing(failed)?;
     let mut topics = BTreeMap::new();
     for (name, found) in &metadata.topics {
-        // A partition that is moving has more replicas for a while.
-        let replicas = found.partitions.iter().map(|partition| partition.replicas.len() as i16);
+        let mut factors = BTreeSet::new();
+        for partition in &found.partitions {
+            let without = |ids: &[i32]| {
+                partition.replicas.iter().filter(|id| !ids.contains(id)).count() as i16
+            };
+            match moves.get(&(name.clone(), partition.index)) {
+                Some(moving) => {
+                    factors.extend([without(&moving.adding), without(&moving.removing)])
+                }
+                None => factors.extend([without(&[])]),
+            }
+        }
         let mut topic = Topic {
             partitions: Some(found.partitions.len() as i32),
-            replication_factor: replicas.min(),
+            replication_factor: factors.pop_last(),
+            fewer_replicas: factors.pop_first(),
             ..Topic::default()
         };
         match configs.remove(name) {

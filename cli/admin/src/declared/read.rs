@@ -167,9 +167,19 @@ impl Reader<'_> {
             Fields::of(node, "a topic", &["name", "partitions", "replication_factor", "config"])?;
         let name = fields.needed("name")?;
         check_topic_name(name).map_err(|refusal| node.mistake(refusal.message))?;
+        // With `--delete settings`, a file that was cut off here would reset them all.
+        if let Some(Entry { line, value, .. }) =
+            fields.entries.iter().find(|entry| entry.key == "config")
+            && let Content::Null = value.content
+        {
+            let why =
+                "'config:' has nothing below it. For no settings, write 'config: {}'".to_owned();
+            return Err(Mistake { line: *line, why });
+        }
         let topic = Topic {
             partitions: fields.parse("partitions", count)?,
             replication_factor: fields.parse("replication_factor", count)?,
+            fewer_replicas: None,
             config: fields.get("config").map(|config| self.settings(config)).transpose()?,
             place: self.place(node.line),
         };
@@ -292,6 +302,12 @@ fn patterns(fields: &Fields<'_>) -> Result<Vec<Pattern>, Mistake> {
             pattern,
             name: name.to_owned(),
         }));
+    }
+    // Beside other resources, `prefixed` is meant for those.
+    if patterns.len() > 1
+        && let Some(cluster) = patterns.iter_mut().find(|on| on.resource == ResourceType::Cluster)
+    {
+        cluster.pattern = PatternType::Literal;
     }
     Ok(patterns)
 }

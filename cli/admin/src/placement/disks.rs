@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use kraft_client::{Client, LogDir, PartitionName};
+use kraft_output::{list, notice, visible};
 
 /// A broker that hangs is listed as alive until its session ends. It must not hold up each command for so long.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -60,6 +61,13 @@ impl Disks {
             }
         }
         disks
+    }
+
+    pub fn warn_of_silent(&self) {
+        if let Some(why) = self.silent.values().next() {
+            let brokers = list(self.silent.keys());
+            notice(&visible(&format!("warning: the sizes on broker {brokers} are unknown: {why}")));
+        }
     }
 
     pub fn size(&self, partition: &PartitionName, broker: i32) -> Option<u64> {

@@ -99,10 +99,7 @@ impl Survey {
         if let Some(error) = &survey.without_moves {
             notice(&visible(&format!("warning: it is unknown which partitions move: {error}")));
         }
-        if let Some(why) = survey.disks.silent.values().next() {
-            let brokers = list(survey.disks.silent.keys());
-            notice(&visible(&format!("warning: the sizes on broker {brokers} are unknown: {why}")));
-        }
+        survey.disks.warn_of_silent();
         Ok(survey)
     }
 

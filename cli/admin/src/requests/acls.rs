@@ -2,13 +2,14 @@
 
 use std::net::IpAddr;
 
-use kraft_client::{ApiKey, Client, ClientError};
-use kraft_model::ErrorCode;
+use kraft_client::Client;
 use kraft_model::access::{
-    ANY, Acl, AclFilter, Operation, PatternFilter, PatternType, ResourceType,
+    ANY, Acl, AclFilter, Operation, PatternFilter, PatternType, Permission, ResourceType,
 };
+use kraft_model::metadata::FORMAT_FEATURE;
 use serde::Serialize;
 
+use super::preconditions::check_cluster_permission;
 use kraft_output::{Context, Failure};
 
 #[derive(Serialize)]
@@ -35,8 +36,14 @@ pub async fn add(client: &Client, acls: &[Acl], is_dry_run: bool) -> Result<Vec<
             .because("the name of a resource is empty")
             .next("for all names, write '*'"));
     }
-    if is_dry_run { validate_change(client).await } else { client.create_acls(acls).await }
-        .doing(failed)?;
+    if is_dry_run {
+        validate_change(client, "add the ACLs").await?;
+        for acl in acls {
+            check_host(client, acl).await?;
+        }
+    } else {
+        client.create_acls(acls).await.doing(failed)?;
+    }
     Ok(acls.iter().map(row).collect())
 }
 
@@ -48,20 +55,44 @@ pub async fn remove(
 ) -> Result<Vec<Row>, Failure> {
     let failed = || "cannot remove the ACLs".to_owned();
     if is_dry_run {
-        validate_change(client).await.doing(failed)?;
+        validate_change(client, "remove the ACLs").await?;
         return list(client, filter).await;
     }
     Ok(client.delete_acls(filter).await.doing(failed)?.iter().map(row).collect())
 }
 
 /// Fails if the cluster has no authorizer, or says that this client may not change ACLs.
-pub async fn validate_change(client: &Client) -> Result<(), ClientError> {
-    client.acls(&AclFilter { resource: Some(ResourceType::Cluster), ..EVERY }).await?;
-    if client.may_on_cluster(Operation::Alter).await? == Some(false) {
-        let code = ErrorCode::ClusterAuthorizationFailed.code();
-        return ClientError::check(ApiKey::CreateAcls, code, Some("it needs the permission Alter"));
+pub async fn validate_change(client: &Client, what: &str) -> Result<(), Failure> {
+    check_cluster_permission(client, Operation::Alter, what).await?;
+    let of_cluster = AclFilter { resource: Some(ResourceType::Cluster), ..EVERY };
+    client.acls(&of_cluster).await.map(drop).doing(|| format!("cannot {what}"))
+}
+
+/// Apache Kafka stores any text as a host, and kraft only an address.
+pub(crate) async fn check_host(client: &Client, acl: &Acl) -> Result<(), Failure> {
+    if !has_valid_host(acl) && is_kraft(client).await? {
+        return Err(Failure::new("cannot add the ACLs")
+            .because(format!("'{}' is not an IP address", acl.entry.host))
+            .next("give one, or * for every host"));
     }
     Ok(())
+}
+
+pub(crate) fn has_valid_host(Acl { entry, .. }: &Acl) -> bool {
+    entry.host == ANY || entry.host.parse::<IpAddr>().is_ok()
+}
+
+pub(crate) async fn is_kraft(client: &Client) -> Result<bool, Failure> {
+    let brokers =
+        client.features().await.doing(|| "cannot ask for the brokers' features".to_owned())?;
+    Ok(brokers.values().any(|features| features.supported.contains_key(FORMAT_FEATURE)))
+}
+
+/// Whoever removes such an ACL may be unable to bring it back.
+pub fn permits_changing_acls(Acl { on, entry }: &Acl) -> bool {
+    on.resource == ResourceType::Cluster
+        && entry.permission == Permission::Allow
+        && [Operation::Alter, Operation::All].contains(&entry.operation)
 }
 
 pub const EVERY: AclFilter = AclFilter {
@@ -90,24 +121,34 @@ pub fn only(Acl { on, entry }: &Acl) -> AclFilter {
 /// Reads `describe-configs`, `DESCRIBE_CONFIGS` or `DescribeConfigs`.
 pub fn operation(text: &str) -> Result<Operation, String> {
     let name = text.replace(['-', '_'], "").to_ascii_uppercase();
-    let found = Operation::ALL.iter().copied().find(|it| it.name().replace('_', "") == name);
+    let found = Operation::ALL.iter().copied().find(|known| known.name().replace('_', "") == name);
     found.ok_or_else(|| {
         let names =
-            Operation::ALL.iter().map(|it| it.name().to_ascii_lowercase().replace('_', "-"));
+            Operation::ALL.iter().map(|known| known.name().to_ascii_lowercase().replace('_', "-"));
         format!("expected one of {}", names.collect::<Vec<_>>().join(", "))
     })
 }
 
-/// The reasons why an ACL probably does not do what its author means. Brokers store it all the same.
-pub fn doubts(Acl { on, entry }: &Acl) -> Vec<String> {
+/// The reasons why an ACL probably does not do what its author means.
+pub fn doubts(acl @ Acl { on, entry }: &Acl) -> Vec<String> {
     let mut doubts = Vec::new();
-    if on.name.contains('*') && (on.name != ANY || on.pattern == PatternType::Prefixed) {
+    for name in [on.name.as_str(), entry.principal.name()] {
+        if name.trim() != name {
+            doubts.push(format!("the white space in '{name}' is a part of the name"));
+        }
+    }
+    if on.resource == ResourceType::Topic && on.name.contains(',') {
+        doubts.push(format!("'{}' is one name, which no topic can have", on.name));
+    }
+    if on.name == ANY && on.pattern == PatternType::Prefixed {
+        doubts.push("* means all names only in an ACL that is not prefixed".to_owned());
+    } else if on.name != ANY && on.name.contains('*') {
         doubts.push(format!(
             "the * in '{}' is an ordinary letter: leave it out, and make the ACL prefixed",
             on.name
         ));
     }
-    if entry.host != ANY && entry.host.parse::<IpAddr>().is_err() {
+    if !has_valid_host(acl) {
         doubts.push(format!(
             "the host '{}' is no IP address, so Kafka's own authorizer finds no client there",
             entry.host

@@ -38,6 +38,7 @@ pub async fn list(client: &Client) -> Result<Brokers, Failure> {
     let cluster = client.describe_cluster().await.doing(|| "cannot list brokers".to_owned())?;
     let alive = cluster.brokers.iter().filter(|it| !it.is_fenced).map(|it| it.broker_id.0);
     let disks = Disks::glance(client, alive, None).await;
+    disks.warn_of_silent();
     let brokers = cluster.brokers.into_iter().map(|broker| Broker {
         id: broker.broker_id.0,
         host: broker.host.to_string(),

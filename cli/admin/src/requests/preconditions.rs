@@ -2,12 +2,16 @@
 //!
 //! In each function `what` completes the sentence "cannot ...".
 
-use kraft_client::Client;
+use std::collections::BTreeSet;
+
+use futures_util::future::try_join_all;
+use kraft_client::{Client, ResourceKind, within};
 use kraft_model::ErrorCode;
 use kraft_model::access::Operation;
 use kraft_output::{Context, Failure};
 
 use super::quorum::is_timeout;
+use crate::placement::Plan;
 
 /// Checks a change that needs the controller, and Alter on the cluster. A real run leaves the permission to the
 /// brokers' verdict on its request.
@@ -67,6 +71,45 @@ pub async fn check_topic_permission(
         }
         _ => Ok(()),
     }
+}
+
+/// Moves need Alter. Their throttles, and a lowered `min.insync.replicas`, are settings of brokers and topics.
+pub async fn check_plan_permissions(
+    client: &Client,
+    plan: &Plan,
+    is_throttled: bool,
+    what: &str,
+) -> Result<(), Failure> {
+    check_cluster_permission(client, Operation::Alter, what).await?;
+    let throttled =
+        plan.partitions.iter().filter(|step| is_throttled && step.added().next().is_some());
+    let mut topics = BTreeSet::from_iter(throttled.map(|step| &step.topic));
+    if !topics.is_empty() {
+        check_cluster_permission(client, Operation::AlterConfigs, what).await?;
+    }
+    topics.extend(plan.lowered.keys());
+    let checks = topics
+        .iter()
+        .map(|topic| check_topic_permission(client, Operation::AlterConfigs, topic, what));
+    try_join_all(checks).await.map(drop)
+}
+
+/// Fails if a broker shows `delete.topic.enable=false`. Not every user may see that.
+pub async fn check_topic_deletion_enabled(client: &Client, what: &str) -> Result<(), Failure> {
+    let brokers = client.metadata(Some(&[])).await.doing(|| format!("cannot {what}"))?.brokers;
+    let Some(id) = brokers.keys().next().map(i32::to_string) else { return Ok(()) };
+    let keys = within(
+        client.options().total_timeout / 6,
+        client.describe_configs(ResourceKind::Broker, &id),
+    )
+    .await;
+    let key = keys.into_iter().flatten().find(|key| key.name == "delete.topic.enable");
+    if key.and_then(|key| key.value).is_some_and(|value| value.eq_ignore_ascii_case("false")) {
+        return Err(Failure::new(format!("cannot {what}"))
+            .because(format!("broker {id} has delete.topic.enable=false"))
+            .next("an operator changes that in the configuration of brokers and controllers"));
+    }
+    Ok(())
 }
 
 fn denied(operation: Operation, resource: &str, what: &str) -> Failure {

@@ -9,7 +9,7 @@ use proto_kafka::messages::{
 use proto_kafka::protocol::StrBytes;
 
 use crate::error::ClientError;
-use crate::fields::{first, text};
+use crate::fields::text;
 use crate::retry::retrying;
 use crate::routing::Client;
 
@@ -87,14 +87,27 @@ impl Client {
 
     /// Returns the deleted ACLs.
     pub async fn delete_acls(&self, filter: &AclFilter) -> Result<Vec<Acl>, ClientError> {
-        let request = DeleteAclsRequest::default().with_filters(vec![deletion(filter)]);
+        self.delete_acls_by_filters(std::slice::from_ref(filter)).await
+    }
+
+    /// Deletes the ACLs of all filters in one request, and returns them.
+    pub async fn delete_acls_by_filters(
+        &self,
+        filters: &[AclFilter],
+    ) -> Result<Vec<Acl>, ClientError> {
+        let request =
+            DeleteAclsRequest::default().with_filters(filters.iter().map(deletion).collect());
         let timeout = self.options().request_timeout;
         retrying(self.options(), async || {
             let response = self.any().await?.call(&request, timeout).await?;
-            let result = first(ApiKey::DeleteAcls, "the filter", response.filter_results)?;
-            let message = result.error_message.as_deref();
-            ClientError::check(ApiKey::DeleteAcls, result.error_code, message)?;
-            let acls = result.matching_acls.iter().map(|acl| {
+            let (api, results) = (ApiKey::DeleteAcls, response.filter_results);
+            if results.len() < filters.len() {
+                return Err(ClientError::Incomplete { api, what: "the filter".to_owned() });
+            }
+            for result in &results {
+                ClientError::check(api, result.error_code, result.error_message.as_deref())?;
+            }
+            let acls = results.iter().flat_map(|result| &result.matching_acls).map(|acl| {
                 ClientError::check(
                     ApiKey::DeleteAcls,
                     acl.error_code,

@@ -24,8 +24,9 @@ use crate::error::ClientError;
 use crate::fields::{first, text, topic_name};
 use crate::group::{Partitions, assigned};
 use crate::offsets::CommitOffset;
+use crate::overlap::together;
 use crate::routing::Client;
-use crate::scatter::{Answers, together};
+use crate::scatter::Answers;
 
 /// The first version of OffsetFetch for several groups.
 const GROUPS_VERSION: i16 = 8;

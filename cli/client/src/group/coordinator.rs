@@ -8,9 +8,10 @@ use crate::connection::Connection;
 use crate::error::{ClientError, check_lengths};
 use crate::fields::{first, text};
 use crate::metadata::Broker;
+use crate::overlap::together;
 use crate::retry::retrying;
 use crate::routing::Client;
-use crate::scatter::{Answers, KEYS_PER_REQUEST, together};
+use crate::scatter::{Answers, KEYS_PER_REQUEST};
 
 const API: ApiKey = ApiKey::FindCoordinator;
 /// The first version of FindCoordinator that looks for several at once.

@@ -4,7 +4,7 @@ use futures_util::future::try_join_all;
 use kraft_formats::moment;
 
 use kraft_client::{Client, ClientError, Offsets, Partitions, Start};
-use kraft_output::{Context, Failure};
+use kraft_output::{Context, Failure, notice};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Begin {
@@ -52,7 +52,14 @@ pub(super) async fn check_offset(
 
 /// Parses a time, with or without the `@` of `--offset`.
 pub(super) fn until(text: &str) -> Result<i64, String> {
-    moment::of_option(text.strip_prefix('@').unwrap_or(text))
+    const EARLY_1970_MS: i64 = 1_000_000;
+    let time = moment::of_option(text.strip_prefix('@').unwrap_or(text))?;
+    if time < EARLY_1970_MS {
+        notice(&format!(
+            "warning: --until {text} is a time in 1970; a time before now has a unit, as in 10m"
+        ));
+    }
+    Ok(time)
 }
 
 /// Up to where the partitions can be read now, but not beyond the time `until_ms`.

@@ -36,7 +36,7 @@ const PATIENCE: Duration = Duration::from_secs(1);
 /// key, value}. Instead of a key or value that is no text there is 'key_hex' or 'value_hex'. If
 /// a header is no text, 'headers_hex' has all headers again. 'kraft produce --json' reads these lines.
 ///
-/// It prints Avro, Protobuf and JSON Schema as plain JSON, by the local cluster's registry or that of --schema-registry.
+/// It prints Avro, Protobuf and JSON Schema as plain JSON, by the local cluster's registry or that of --schema-registry or the profile.
 /// Other values are raw bytes. Its own JSON then also has
 /// value_schema_id, and value_decoded or value_error; likewise for the key.
 #[derive(Debug, clap::Args)]
@@ -196,6 +196,11 @@ impl ConsumeArgs {
                 "warning: --until is in the future; this command ends at the present end of the log",
             );
         }
+        if let (Start::Time(start), Some(until)) = (self.start(), self.until)
+            && until <= start
+        {
+            notice("warning: --until is not later than --offset, so no time lies between them");
+        }
         if self.share.is_some() {
             target.warn_unless(
                 "isolation.level",
@@ -250,6 +255,13 @@ impl ConsumeArgs {
         }
         if all.is_empty() {
             notice(&format!("warning: so far {NONE}"));
+            return Ok(all);
+        }
+        for text in &self.topics {
+            if Pattern::new(text).is_ok_and(|pattern| !all.keys().any(|name| pattern.matches(name)))
+            {
+                notice(&format!("warning: so far '{text}' matches no topic"));
+            }
         }
         Ok(all)
     }
@@ -318,6 +330,8 @@ impl ConsumeArgs {
             Stop::Idle => Ok(()),
             Stop::Signal(INTERRUPTED) if self.group.is_some() || self.share.is_some() => Ok(()),
             Stop::Signal(code) | Stop::Impatience(code) => Err(Failure::Command(code)),
+            Stop::Client(error @ ClientError::NoLeader { .. }) => Err(Failure::of_client(self.failed(), &error)
+                .next("all its replicas may be down: see 'kraft health'. --partition N reads only other partitions")),
             Stop::Client(error) => Err(error).doing(|| self.failed()),
             // Brokers refuse such a batch, but an old log may contain one.
             Stop::Damage(error, (partition, behind)) => {

@@ -21,9 +21,10 @@ use crate::report::kind;
 ///
 ///   kraft crash-test --topic in:3 --topic out:3 --input in=orders.jsonl \
 ///       --output-topic out --id /id -- python app.py
+///
 ///   kraft crash-test --topic orders --requests orders.jsonl \
 ///       --url 'http://127.0.0.1:$KRAFT_PORT/orders' --env 'PORT=$KRAFT_PORT' \
-///       --via DATABASE_URL --output-topic orders --id /id -- ./gradlew bootRun
+///       --via DATABASE_URL --output-topic orders --id /id -- java -jar app.jar
 ///
 /// COMMAND is an ordinary program that runs until SIGTERM, with the variables of 'kraft run'. Each
 /// scenario has a new cluster, and an empty directory in KRAFT_SCRATCH. KRAFT_COPY is 1 or 2,

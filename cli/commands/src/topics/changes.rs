@@ -1,11 +1,12 @@
 //! `kraft topics create`, `alter` and `delete`. A command with several parts checks all of them before it makes one.
 
 use futures_util::future::join_all;
-use kraft_admin::config_value;
+use kraft_admin::declared::is_internal;
 use kraft_admin::placement::{Survey, plans};
 use kraft_admin::requests::configs;
-use kraft_admin::requests::preconditions::check_controller;
+use kraft_admin::requests::preconditions::{check_controller, check_topic_deletion_enabled};
 use kraft_admin::requests::topics::{self, Done, NewNames};
+use kraft_admin::{config_value, typos};
 use kraft_client::{Client, NewTopic, ResourceKind, is_unknown_topic};
 use kraft_local::target::{Effect, Target};
 use kraft_output::{Context, Failure, OutputArgs, notice, visible};
@@ -133,6 +134,20 @@ impl DeleteArgs {
         let mut names = self.topics.clone();
         let mut seen = std::collections::BTreeSet::new();
         names.retain(|name| seen.insert(name.clone()));
+        for name in names.iter().filter(|name| is_internal(name)) {
+            notice(&visible(&format!(
+                "warning: '{name}' has the name of an internal topic, in which brokers or registries keep their state"
+            )));
+        }
+        let known = client
+            .metadata(None)
+            .await
+            .doing(|| format!("cannot delete topic '{}'", names.join("', '")))?
+            .topics;
+        names.iter().for_each(|name| typos::warn("topic", name, known.keys()));
+        if self.dry_run {
+            check_topic_deletion_enabled(client, "delete topics").await?;
+        }
         Several { verb: "delete", effect: Effect::Destroys, names: &names, dry_run: self.dry_run }
             .run(target, client, output, delete)
             .await

@@ -46,8 +46,13 @@ fn check_permissions(dir: &Path, cluster: &Cluster, name: &str) -> Result<(), Fa
     Ok(())
 }
 
-/// Makes a certificate for a client with this name.
-pub fn add_client(dir: &Path, cluster: &Cluster, name: &str) -> Result<NewClient, Failure> {
+/// Makes a certificate for a client with this name. A dry run writes no file.
+pub fn add_client(
+    dir: &Path,
+    cluster: &Cluster,
+    name: &str,
+    is_dry_run: bool,
+) -> Result<NewClient, Failure> {
     let failed = || format!("cannot make a certificate for '{name}'");
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "._-".contains(letter);
     if !name.starts_with(|letter: char| letter.is_ascii_alphanumeric())
@@ -78,7 +83,9 @@ pub fn add_client(dir: &Path, cluster: &Cluster, name: &str) -> Result<NewClient
     let authority = Authority::open(read("clients-ca.key")?.as_bytes(), read("clients-ca.pem")?);
     let issued = authority.map_err(|why| Failure::new(failed()).because(why))?.issue(name, &[]);
     let issued = issued.map_err(|error| Failure::new(failed()).because(error))?;
-    if let Err(failure) = secure::save_client(&dir, &files, &issued, &cluster.bootstrap().join(","))
+    if !is_dry_run
+        && let Err(failure) =
+            secure::save_client(&dir, &files, &issued, &cluster.bootstrap().join(","))
     {
         // None of them was there before. The next attempt must find it so.
         files.iter().for_each(|file| drop(std::fs::remove_file(file)));

@@ -56,7 +56,7 @@ pub fn ask_report(dir: &Path, has_ended: bool) -> Result<Vec<u8>, Failure> {
     if !has_report(dir) {
         return Err(Failure::new(failed())
             .because("this cluster does not observe its clients")
-            .next("start it with --report"));
+            .next("start it with --report, which 'kraft up' and 'kraft run' have"));
     }
     let (number, began) = (uuid::Uuid::new_v4().as_u64_pair().1, Instant::now());
     append_to(&faults_dir(dir).join(REPORT_TAP), -1, &Event::Question { number, has_ended })

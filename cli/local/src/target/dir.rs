@@ -89,7 +89,7 @@ impl Dir {
                 .because(format!(
                     "there is no cluster in '{dir}', and --bootstrap-server is not set"
                 ))
-                .next("start one with 'kraft up', or pass --bootstrap-server HOST:PORT")
+                .next("start one with 'kraft up', or pass --bootstrap-server HOST:PORT or --cluster NAME")
         })?;
         if cluster.bootstrap().is_empty() {
             return Err(Failure::usage("which brokers?")

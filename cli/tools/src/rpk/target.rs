@@ -9,7 +9,8 @@ use kraft_admin::http::Server;
 use kraft_admin::protection;
 use kraft_client::{Client, ClientOptions};
 use kraft_local::named_clusters::protect_addresses;
-use kraft_output::{Failure, visible};
+use kraft_local::target::{NAME_VARIABLE, SERVER_VARIABLE};
+use kraft_output::{Failure, notice, visible};
 use serde_json::Value;
 use tokio::time::timeout;
 
@@ -81,6 +82,9 @@ impl Target {
             protection::consent();
         }
         let target = Target { options, file };
+        if target.get("brokers").or(target.get("admin.hosts")).is_none() {
+            check_krafts_variables()?;
+        }
         target.get("brokers").map(protect_addresses).transpose()?;
         Ok(target)
     }
@@ -176,6 +180,21 @@ impl Target {
             .because(tried.join("; "))
             .next("start the node by 'redpanda start', and name it by -X admin.hosts=HOST:9644"))
     }
+}
+
+/// rpk goes to this machine by default, whereas its user may expect the cluster of kraft's other commands.
+fn check_krafts_variables() -> Result<(), Failure> {
+    if variable(NAME_VARIABLE).is_some_and(|name| !name.trim().is_empty()) {
+        return Err(Failure::usage(format!(
+            "{NAME_VARIABLE} is set, but rpk does not use profiles"
+        ))
+        .next("pass -X brokers=HOST:PORT, or use a command such as 'kraft topics'"));
+    }
+    // kraft's image has that value.
+    if variable(SERVER_VARIABLE).is_some_and(|brokers| brokers != "localhost:9092") {
+        notice(&format!("warning: rpk does not use {SERVER_VARIABLE}, but RPK_BROKERS"));
+    }
+    Ok(())
 }
 
 fn understood(address: &str, status: u16, answer: &[u8]) -> Result<Value, Failure> {

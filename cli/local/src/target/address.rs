@@ -1,0 +1,31 @@
+//! Reads the addresses of brokers as people write them.
+
+use kraft_output::Failure;
+
+/// `host:port,host:port`, which `place` has.
+pub fn addresses(text: &str, place: &str) -> Result<Vec<String>, Failure> {
+    let brokers: Result<_, _> = text.split(',').map(broker_address).collect();
+    brokers.map_err(|why| Failure::usage(format!("cannot use {place}")).because(why))
+}
+
+/// `host:port` from the forms that Java's clients take: `PLAINTEXT://host:port`, and `:port` for this computer.
+pub fn broker_address(text: &str) -> Result<String, String> {
+    let address = text.split_once("://").map_or(text, |(_, address)| address).trim();
+    match address.rsplit_once(':') {
+        Some(("", port)) => host_and_port(&format!("localhost:{port}")),
+        _ => host_and_port(address),
+    }
+}
+
+/// `host:port` of an argument, `[::1]:9092` included; the host is looked up later.
+pub fn host_and_port(text: &str) -> Result<String, String> {
+    let text = text.trim();
+    match text.rsplit_once(':') {
+        Some((host, port))
+            if !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port > 0) =>
+        {
+            Ok(text.to_owned())
+        }
+        _ => Err(format!("'{text}' is not HOST:PORT")),
+    }
+}
