@@ -5,20 +5,26 @@
 use kraft_client::Client;
 use kraft_output::{notice, visible};
 
-/// Shorter names all resemble each other.
-const SHORTEST: usize = 3;
+/// Words with at most so many letters resemble each other by chance, as `eu` and `au` do.
+const SHORT_WORD: usize = 3;
 
-/// Returns the known name that `name` probably means. Names like `orders-1` and `orders-2` differ on purpose.
+/// Returns the known name that `name` probably means.
 fn meant<'a>(name: &str, known: impl Iterator<Item = &'a String> + Clone) -> Option<&'a String> {
-    let without_digits = |text: &str| text.replace(char::is_numeric, "");
     if known.clone().any(|other| other == name) {
         return None;
     }
-    let mut as_long =
-        known.filter(|other| other.len() >= SHORTEST && other.len().abs_diff(name.len()) <= 1);
-    as_long.find(|other| {
-        strsim::osa_distance(name, other) == 1 && without_digits(name) != without_digits(other)
-    })
+    let mut as_long = known.filter(|other| other.len().abs_diff(name.len()) <= 1);
+    as_long.find(|other| strsim::osa_distance(name, other) == 1 && !are_siblings(name, other))
+}
+
+/// Names like `orders` and `orders2`, or `orders-a` and `orders-b`, differ on purpose.
+fn are_siblings(one: &str, other: &str) -> bool {
+    let without_digits = |name: &str| name.replace(char::is_numeric, "");
+    let long_words = |name: &str| {
+        String::from_iter(name.split(['.', '-', '_']).filter(|word| word.len() > SHORT_WORD))
+    };
+    without_digits(one) == without_digits(other)
+        || (one.len() == other.len() && long_words(one) == long_words(other))
 }
 
 pub fn warn<'a>(kind: &str, name: &str, known: impl Iterator<Item = &'a String> + Clone) {
@@ -49,6 +55,6 @@ mod tests {
         let known = ["orders", "border", "log-1", "a"].map(str::to_owned);
         let meant = |name| super::meant(name, known.iter()).map(String::as_str);
         assert_eq!(["ordres", "Orders", "orderss"].map(meant), [Some("orders"); 3]);
-        assert_eq!(["border", "log-2", "orders2", "b", "offers"].map(meant), [None; 5]);
+        assert_eq!(["border", "log-b", "orders2", "b", "offers"].map(meant), [None; 5]);
     }
 }

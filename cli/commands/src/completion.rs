@@ -67,6 +67,9 @@ pub fn run(args: &CompletionArgs, command: Command) -> Result<(), Failure> {
         .filter(|name| named_clusters::is_plain(name));
     // clap takes only static names, and this process ends soon.
     let mut command = with_clusters(command, &Vec::from_iter(names.map(|name| &*name.leak())));
+    if args.shell == Shell::Zsh {
+        command = with_escaped_colons(command);
+    }
     let mut script = Vec::new();
     generate(args.shell, &mut command, "kraft", &mut script);
     let script = String::from_utf8_lossy(&script).into_owned();
@@ -132,4 +135,15 @@ fn with_clusters(command: Command, names: &[&'static str]) -> Command {
             .mut_arg("cluster", |arg| arg.value_parser(PossibleValuesParser::new(names.to_vec()))),
         false => command,
     }
+}
+
+/// zsh would run the part of `HOST:PORT` behind the colon as a command.
+fn with_escaped_colons(command: Command) -> Command {
+    command.mut_subcommands(with_escaped_colons).mut_args(|arg| match arg.get_value_names() {
+        Some([name]) if name.contains(':') => {
+            let escaped: &str = name.replace(':', r"\:").leak();
+            arg.value_name(escaped)
+        }
+        _ => arg,
+    })
 }

@@ -9,6 +9,9 @@ use crate::visible::visible;
 /// A failure at the bootstrap servers is another error, so this address has come from the cluster.
 const ADVERTISED: &str = "a bootstrap server has answered, and named this address from a broker's advertised.listeners: \
                           check that this broker runs, and that its address can be reached from here";
+/// A listener with SASL does not answer the first Metadata request of a client that has not logged in.
+const NO_RESPONSE: &str = "if this listener wants a login, set security.protocol=SASL_SSL or SASL_PLAINTEXT; \
+                           otherwise check the brokers with 'kraft health', and read their logs";
 
 impl<T> Context<T> for Result<T, ClientError> {
     fn doing(self, what: impl FnOnce() -> String) -> Result<T, Failure> {
@@ -53,7 +56,7 @@ pub fn advice(error: &ClientError) -> Option<&'static str> {
              another port; otherwise read the brokers' logs"
         }
         ClientError::Handshake { .. } => {
-            "pass --command-config FILE: its ssl.truststore.location names the authority of the \
+            "pass --command-config FILE, or use a profile: its ssl.truststore.location names the authority of the \
              brokers, and ssl.keystore.location your certificate if they want one ('kraft up \
              --secure' has made DIR/secure/client.properties)"
         }
@@ -73,10 +76,7 @@ pub fn advice(error: &ClientError) -> Option<&'static str> {
         {
             advice_on_timeout(*api)
         }
-        ClientError::Closed { .. } => {
-            "if this listener wants a login, set security.protocol=SASL_SSL or SASL_PLAINTEXT; \
-             otherwise check the brokers with 'kraft health', and read their logs"
-        }
+        ClientError::Closed { .. } => NO_RESPONSE,
         ClientError::UnknownBroker(_) => "list the brokers with 'kraft brokers list'",
         ClientError::UnknownTopic(name)
             if name.rsplit_once('-').is_some_and(|(_, suffix)| suffix.parse::<u16>().is_ok()) =>
@@ -188,6 +188,7 @@ fn advice_on_timeout(api: ApiKey) -> &'static str {
         | ApiKey::WriteTxnMarkers => {
             "check the brokers with 'kraft health'. The change may still take effect"
         }
+        ApiKey::Metadata => NO_RESPONSE,
         _ => "check the brokers with 'kraft health', and read their logs",
     }
 }

@@ -69,6 +69,11 @@ impl Failure {
         report.why.as_ref().unwrap_or(&report.what)
     }
 
+    pub fn advice(&self) -> Option<&str> {
+        let Failure::Reported(report) = self else { return None };
+        report.next.as_deref()
+    }
+
     /// Prints the report now, so that other output can follow it. What is left has only its exit code.
     #[must_use]
     pub fn printed(self) -> Failure {

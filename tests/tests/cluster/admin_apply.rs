@@ -238,6 +238,13 @@ fn a_new_factor_is_checked_with_the_files_minimum_and_with_running_moves() {
         );
     }
 
+    // An interrupted run leaves such different factors.
+    ends(&local, 0, "partitions move t/0 --to 1");
+    declare(2, "min.insync.replicas: 2");
+    shows("replication_factor 1 to 2 -> 2");
+    ends(&local, 0, "apply k.yaml");
+    shows("nothing to change");
+
     ends(&local, 0, "partitions move t --to 1,2");
     // At this rate the move lasts longer than the test.
     local.feed(
@@ -304,6 +311,17 @@ fn a_user_with_some_rights_makes_all_of_a_file_or_nothing() {
     let login = format!("--command-config {}", ann["properties"].as_str().expect("a path"));
     let as_ann = |code, line: &str| ends(&local, code, &format!("{line} {login}"));
     ends(&local, 0, "topics create orders -r 1 -c min.insync.replicas=1");
+    ends(
+        &local,
+        0,
+        "kafka-topics --create --topic uneven --replica-assignment 1,1 --config min.insync.replicas=1",
+    );
+    ends(&local, 0, "acls allow CN=ann describe --topic uneven");
+    ends(&local, 0, "wait");
+    ends(&local, 0, "partitions move uneven/0 --to 1,2");
+    // Ann cannot tell this from a partition that is moving.
+    write(&local, "topics: [{name: uneven, replication_factor: 1}]");
+    as_ann(0, "apply k.yaml --check");
     ends(&local, 0, "acls allow CN=ann alter create --topic * --whole-cluster");
     ends(&local, 0, "wait");
     let said = ends(&local, 0, "acls allow ap read --topic ordres --dry-run");
@@ -314,6 +332,7 @@ fn a_user_with_some_rights_makes_all_of_a_file_or_nothing() {
     let said = as_ann(1, "apply k.yaml");
     assert!(said.contains("ALTER_CONFIGS") && said.contains("0 of 2 changes made"), "{said}");
     as_ann(1, "topics alter orders -r 2 --dry-run");
+    assert!(said.contains("--throttle none"), "{said}");
     as_ann(0, "apply k.yaml --throttle none");
 
     ends(&local, 0, "acls allow zed alter --whole-cluster --transactional-id x");

@@ -261,7 +261,7 @@ fn bash_completes_names_and_runs_none() {
 #[test]
 fn a_mistaken_address_does_not_lead_to_the_cluster_of_the_variable() {
     let (_cluster, user) = production("");
-    for option in ["brokers=127.0.0.1:1", "bootstrap.server=127.0.0.1:1", "bootstrap.servers="] {
+    for option in ["brokers=127.0.0.1:1", "BOOTSTRAP_SERVER=127.0.0.1:1", "bootstrap.servers="] {
         user.fails(&format!("kraft topics delete orders -X {option}"), "bootstrap.servers");
     }
     user.fails("kraft rpk topic list", "KRAFT_CLUSTER is set");
@@ -283,4 +283,10 @@ fn a_silent_bootstrap_server_leaves_time_for_the_next_one() {
         true,
         "orders",
     );
+}
+
+#[test]
+fn zsh_takes_no_part_of_a_values_name_for_a_command() {
+    let script = User::new().runs("kraft completion zsh");
+    assert!(script.contains(r"]:HOST\:PORT:") && !script.contains("]:HOST:PORT"));
 }

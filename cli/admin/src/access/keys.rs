@@ -59,9 +59,10 @@ pub fn of_options(options: &[String]) -> Result<Properties, Failure> {
     // After a mere warning, the command would go on with another cluster or another user.
     for (key, value) in &given {
         let of_rpk = OF_RPK.iter().find(|(theirs, _)| theirs == key).map(|(_, ours)| *ours);
-        match of_rpk
-            .or(nearest(key, [SERVERS_KEY, "metadata.broker.list", REGISTRY_KEY].into_iter()))
-        {
+        match of_rpk.or(nearest(
+            &key.to_lowercase(),
+            [SERVERS_KEY, "metadata.broker.list", REGISTRY_KEY].into_iter(),
+        )) {
             Some(meant) if meant != key => {
                 return Err(
                     Failure::usage(format!("-X has no key '{key}'")).next(format!("write {meant}"))

@@ -24,7 +24,7 @@ const SHOWN_REFUSALS: usize = 10;
 
 pub enum Change {
     CreateTopic(NewTopic),
-    Settings { topic: String, changes: Vec<AlterOp> },
+    Settings { topic: String, changes: Vec<AlterOp>, follows_moves: bool },
     Quota(QuotaChange),
     Replicas(NewFactor),
     Partitions { topic: String, count: i32 },
@@ -46,9 +46,11 @@ impl Change {
     /// What cannot be undone comes late, and what can take the client's permissions comes last.
     pub(super) fn turn(&self) -> u8 {
         match self {
-            Change::CreateTopic(_) | Change::Settings { .. } | Change::Quota(_) => 0,
+            Change::CreateTopic(_)
+            | Change::Settings { follows_moves: false, .. }
+            | Change::Quota(_) => 0,
             Change::Replicas(_) => 1,
-            Change::Partitions { .. } => 2,
+            Change::Partitions { .. } | Change::Settings { .. } => 2,
             Change::DeleteTopic(_) => 3,
             Change::AddAcl(_) => 4,
             Change::RemoveAcl(acl) if !acls::permits_changing_acls(acl) => 5,
@@ -79,7 +81,7 @@ impl Change {
     async fn send(&self, client: &Client, is_dry_run: bool) -> Result<(), ClientError> {
         match (self, is_dry_run) {
             (Change::CreateTopic(topic), _) => client.create_topic(topic, is_dry_run).await,
-            (Change::Settings { topic, changes }, _) => {
+            (Change::Settings { topic, changes, .. }, _) => {
                 client.alter_configs(ResourceKind::Topic, topic, changes, is_dry_run).await
             }
             (Change::Quota(change), true) => client.validate_quotas(change).await,
@@ -119,14 +121,17 @@ pub async fn check(client: &Client, steps: &[Step], is_throttled: bool) -> Resul
         for (step, result) in some.iter().zip(results) {
             match result {
                 Err(error) if !error.is_retriable() => {
-                    next = next.or(advice(&error));
+                    next = next.or(advice(&error).map(str::to_owned));
                     refusals.push(step.refusal(&error.to_string()));
                 }
                 result => result.doing(unchecked)?,
             }
         }
     }
-    refusals.extend(foreseen_refusals(client, steps, is_throttled).await?);
+    for (step, failure) in foreseen_refusals(client, steps, is_throttled).await? {
+        next = next.or(failure.advice().map(str::to_owned));
+        refusals.push(step.refusal(failure.reason()));
+    }
     if refusals.is_empty() {
         return Ok(());
     }
@@ -143,11 +148,11 @@ pub async fn check(client: &Client, steps: &[Step], is_throttled: bool) -> Resul
 }
 
 /// Checks what brokers cannot validate. What holds for all steps of a turn is checked at the first one.
-async fn foreseen_refusals(
+async fn foreseen_refusals<'a>(
     client: &Client,
-    steps: &[Step],
+    steps: &'a [Step],
     is_throttled: bool,
-) -> Result<Vec<String>, Failure> {
+) -> Result<Vec<(&'a Step, Failure)>, Failure> {
     let (mut refusals, mut survey, mut turn) = (Vec::new(), Survey::default(), None);
     for step in steps {
         let is_first = turn.replace(step.change.turn()) != Some(step.change.turn());
@@ -174,7 +179,7 @@ async fn foreseen_refusals(
         if let Change::AddAcl(acl) = &step.change {
             result = result.and(acls::check_host(client, acl).await);
         }
-        refusals.extend(result.err().map(|failure| step.refusal(failure.reason())));
+        refusals.extend(result.err().map(|failure| (step, failure)));
     }
     Ok(refusals)
 }

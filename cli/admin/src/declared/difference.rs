@@ -5,7 +5,7 @@ use std::net::IpAddr;
 
 use kraft_client::{AlterOp, Client, NewTopic};
 use kraft_model::access::{Acl, PatternType, ResourceType};
-use kraft_model::metadata::config::topic_key;
+use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, topic_key};
 use kraft_model::quota::{Entity, Name, QuotaChange};
 use kraft_output::{Context, Failure};
 
@@ -190,7 +190,7 @@ impl Difference {
         }
     }
 
-    /// Returns the changes for which it has added a step.
+    /// Returns the changes that are made before any moves.
     fn compare_settings(&mut self, name: &str, wanted: &Topic, present: &Topic) -> Vec<AlterOp> {
         let Some((settings, found)) = wanted.config.as_ref().zip(present.config.as_ref()) else {
             return Vec::new();
@@ -211,14 +211,19 @@ impl Difference {
                 texts.push(format!("{key} {} -> (default)", before.value));
             }
         }
+        let follows_moves = needs_new_replicas(wanted, present);
         if !changes.is_empty() {
             self.add(
-                Change::Settings { topic: name.to_owned(), changes: changes.clone() },
+                Change::Settings {
+                    topic: name.to_owned(),
+                    changes: changes.clone(),
+                    follows_moves,
+                },
                 &wanted.place,
                 format!("topic {name}: {}", texts.join(", ")),
             );
         }
-        changes
+        if follows_moves { Vec::new() } else { changes }
     }
 
     async fn compare_quotas(
@@ -288,6 +293,16 @@ impl Difference {
         }
         Ok(())
     }
+}
+
+/// Whether the file's `min.insync.replicas` counts on replicas that the same file adds. It is then set after the moves.
+fn needs_new_replicas(wanted: &Topic, present: &Topic) -> bool {
+    let minimum = wanted
+        .config
+        .as_ref()
+        .and_then(|config| config.get(MIN_INSYNC_REPLICAS)?.value.trim().parse().ok());
+    let fewest = present.fewer_replicas.or(present.replication_factor);
+    fewest < minimum && minimum <= wanted.replication_factor
 }
 
 /// A value as brokers describe it: `.5` is `0.5`.

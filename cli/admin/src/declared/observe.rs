@@ -74,15 +74,8 @@ pub(super) async fn topics(
     let failed = || "cannot list the topics".to_owned();
     // The first connection may take the whole timeout.
     client.metadata(Some(&[])).await.doing(failed)?;
-    let moves = match within(client.options().total_timeout / 6, client.reassignments()).await {
-        Ok(moves) => moves,
-        // Managed services and users with few rights never see moves.
-        Err(error) if error.is_withheld() => BTreeMap::new(),
-        Err(error) => {
-            notice(&visible(&format!("warning: it is unknown which partitions move: {error}")));
-            BTreeMap::new()
-        }
-    };
+    // Managed services, users with few rights and clusters without a quorum show no moves.
+    let moves = within(client.options().total_timeout / 6, client.reassignments()).await;
     let metadata = client.metadata(None).await.doing(failed)?;
     let names = Vec::from_iter(
         metadata.topics.keys().map(String::as_str).filter(|name| needs_config(name)),
@@ -95,12 +88,21 @@ pub(super) async fn topics(
             let without = |ids: &[i32]| {
                 partition.replicas.iter().filter(|id| !ids.contains(id)).count() as i16
             };
-            match moves.get(&(name.clone(), partition.index)) {
+            match moves.as_ref().ok().and_then(|moves| moves.get(&(name.clone(), partition.index)))
+            {
                 Some(moving) => {
                     factors.extend([without(&moving.adding), without(&moving.removing)])
                 }
                 None => factors.extend([without(&[])]),
             }
+        }
+        if let Err(error) = &moves
+            && factors.len() > 1
+        {
+            factors = factors.into_iter().take(1).collect();
+            notice(&visible(&format!(
+                "warning: the lowest replication factor in topic '{name}' counts, because it is unknown whether the other partitions move: {error}"
+            )));
         }
         let mut topic = Topic {
             partitions: Some(found.partitions.len() as i32),

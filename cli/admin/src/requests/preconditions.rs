@@ -85,7 +85,8 @@ pub async fn check_plan_permissions(
         plan.partitions.iter().filter(|step| is_throttled && step.added().next().is_some());
     let mut topics = BTreeSet::from_iter(throttled.map(|step| &step.topic));
     if !topics.is_empty() {
-        check_cluster_permission(client, Operation::AlterConfigs, what).await?;
+        let permitted = check_cluster_permission(client, Operation::AlterConfigs, what).await;
+        permitted.map_err(|failure| failure.next("only the throttle needs AlterConfigs: get that permission, or pass --throttle none"))?;
     }
     topics.extend(plan.lowered.keys());
     let checks = topics

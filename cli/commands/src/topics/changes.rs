@@ -144,7 +144,9 @@ impl DeleteArgs {
             .await
             .doing(|| format!("cannot delete topic '{}'", names.join("', '")))?
             .topics;
-        names.iter().for_each(|name| typos::warn("topic", name, known.keys()));
+        if !self.if_exists {
+            names.iter().for_each(|name| typos::warn("topic", name, known.keys()));
+        }
         if self.dry_run {
             check_topic_deletion_enabled(client, "delete topics").await?;
         }
