@@ -20,6 +20,9 @@ The broker has been unfenced. Transitioning from RECOVERY to RUNNING.
 const REDPANDAS_LINES: &str = "Started Kafka API server\nSuccessfully started Redpanda!";
 
 pub fn announce(in_container: bool) {
+    if let Err(error) = kraft_docker::note_ready_node() {
+        tracing::warn!("other containers do not learn that this node is ready: {error}");
+    }
     if in_container {
         // A container whose output is closed works as well.
         let _ = output::line(&lines());

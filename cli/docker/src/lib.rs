@@ -113,3 +113,10 @@ pub fn is_stand_in() -> bool {
 pub fn is_disposable(data_dir: &std::path::Path) -> bool {
     StandIn::of_this_process().is_some_and(|own| !container::files::is_in_volume(own, data_dir))
 }
+
+/// A node calls this when it is ready. If it is a broker in a stand-in, its ZooKeeper lists it from then on.
+pub fn note_ready_node() -> std::io::Result<()> {
+    use container::files::{READY_MARK, dir_of};
+    let own = StandIn::of_this_process();
+    own.map_or(Ok(()), |own| std::fs::write(dir_of(own).join(READY_MARK), ""))
+}

@@ -15,6 +15,8 @@ use crate::volumes::is_volume;
 
 /// This file in a container's directory says that its script only sleeps from now on.
 pub(crate) const IDLE_MARK: &str = "idle";
+/// This file says that the container's node has become ready. Its ports are open earlier.
+pub(crate) const READY_MARK: &str = "node-ready";
 /// A volume at this path gets a node's data, unless there is one at the image's own place for that.
 pub(crate) const SPARE_DATA_DIR: &str = "/var/lib/kraft-compose";
 const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];

@@ -13,7 +13,7 @@ use kraft_platform::stand_in::{StandIn, is_own_address};
 use serde::{Deserialize, Serialize};
 
 use super::context::Context;
-use crate::container::files::dir_of;
+use crate::container::files::{READY_MARK, dir_of};
 
 /// The id of the controller is above those of brokers.
 pub(super) const CONTROLLER_ID: &str = "99999";
@@ -83,6 +83,8 @@ impl Leader {
     }
 
     pub(super) fn register(&self, broker: &Broker) -> io::Result<()> {
+        // An earlier start may have left the mark.
+        let _ = fs::remove_file(broker.container_dir.join(READY_MARK));
         let dir = dir_of(&self.container).join(BROKERS_DIR);
         fs::create_dir_all(&dir)?;
         fs::write(
@@ -106,14 +108,14 @@ impl Leader {
         fs::read_to_string(dir_of(&self.container).join(USERS_FILE)).unwrap_or_default()
     }
 
-    /// The brokers that listen now, in the order of their ids.
+    /// The brokers that are ready and still listen, in the order of their ids.
     pub(super) fn brokers(&self) -> Vec<Broker> {
         let mut brokers = Vec::new();
         for file in
             fs::read_dir(dir_of(&self.container).join(BROKERS_DIR)).into_iter().flatten().flatten()
         {
             let json = fs::read(file.path()).unwrap_or_default();
-            brokers.extend(serde_json::from_slice(&json).ok().filter(Broker::listens));
+            brokers.extend(serde_json::from_slice(&json).ok().filter(Broker::is_ready));
         }
         brokers.sort_by_key(|broker| broker.id.parse::<i32>().ok());
         brokers
@@ -121,12 +123,10 @@ impl Leader {
 }
 
 impl Broker {
-    fn listens(&self) -> bool {
+    fn is_ready(&self) -> bool {
         let container = StandIn(self.container_dir.clone());
-        container
-            .ports()
-            .into_iter()
-            .any(|port| container.address(port).and_then(TcpStream::connect).is_ok())
+        let listens = |port| container.address(port).and_then(TcpStream::connect).is_ok();
+        self.container_dir.join(READY_MARK).exists() && container.ports().into_iter().any(listens)
     }
 }
 

@@ -102,6 +102,7 @@ impl Docker {
             &self
                 .exchange(&format!("GET /containers/{name}/logs?stdout=1&stderr=1"), "", &json!({}))
                 .1,
+            &[STDOUT, STDERR],
         )
     }
 
@@ -119,7 +120,8 @@ impl Docker {
 
     /// The output of a script that must succeed.
     pub fn exec(&self, name: &str, script: &str) -> String {
-        let exec = json!({ "Cmd": ["sh", "-ec", script], "AttachStdout": true });
+        let exec =
+            json!({ "Cmd": ["sh", "-ec", script], "AttachStdout": true, "AttachStderr": true });
         let created = self.send(&format!("POST /containers/{name}/exec"), &exec).1;
         let id = created["Id"].as_str().expect("an id");
         let (status, output) = self.exchange(
@@ -130,9 +132,10 @@ impl Docker {
         assert_eq!(
             (status, self.ask(&format!("GET /exec/{id}/json"))["ExitCode"].as_i64()),
             (101, Some(0)),
-            "{script}"
+            "{script}\n{}",
+            unframed(&output, &[STDOUT, STDERR])
         );
-        unframed(&output)
+        unframed(&output, &[STDOUT])
     }
 
     pub fn address(&self, name: &str, port: u16) -> String {
@@ -150,11 +153,16 @@ impl Docker {
     }
 }
 
-fn unframed(mut frames: &[u8]) -> String {
+const STDOUT: u8 = 1;
+const STDERR: u8 = 2;
+
+fn unframed(mut frames: &[u8], streams: &[u8]) -> String {
     let mut text = Vec::new();
-    while let [_, 0, 0, 0, a, b, c, d, rest @ ..] = frames {
+    while let [stream, 0, 0, 0, a, b, c, d, rest @ ..] = frames {
         let (line, rest) = rest.split_at(u32::from_be_bytes([*a, *b, *c, *d]) as usize);
-        text.extend(line);
+        if streams.contains(stream) {
+            text.extend(line);
+        }
         frames = rest;
     }
     String::from_utf8(text).expect("text")

@@ -105,3 +105,17 @@ fn a_user_is_created_in_zookeeper_before_a_broker_with_an_authorizer_starts() {
     docker.wait_for_log("kafka", READY);
     docker.exec("kafka", "kafka-configs --zookeeper zk --describe --entity-type users | grep eve");
 }
+
+#[test]
+fn zookeeper_lists_a_broker_only_when_it_can_get_replicas() {
+    let docker = Docker::start(&[], None);
+    let broker = in_network("ubuntu/kafka", &["ZOOKEEPER_HOST=zk"]);
+    docker.launch("zk", &in_network("zookeeper", &[]));
+    docker.launch("first", &broker);
+    docker.wait_for_log("first", READY);
+    docker.ask("POST /containers/zk/pause");
+    docker.launch("second", &broker);
+    assert_eq!(docker.exec("first", "cub kafka-ready -z zk:2181 2 1 || echo waits"), "waits\n");
+    docker.ask("POST /containers/zk/unpause");
+    docker.exec("first", "cub kafka-ready -z zk:2181 2 60");
+}
