@@ -1,11 +1,14 @@
 //! A channel carries one attempt of a request to the application, by HTTP or through a command.
 
+use std::cell::RefCell;
+use std::pin::pin;
 use std::rc::Rc;
-use std::time::Duration;
+use std::time::Instant;
 
 use kraft_formats::records::FileRecord;
 use kraft_output::{Failure, duration};
 
+use super::deadlines::Deadlines;
 use super::http::{HttpRequest, meaning_of};
 use super::ledger::Answer;
 use crate::engine::journal::Journal;
@@ -21,8 +24,8 @@ pub(super) struct Channel<'a> {
     pub delivery: &'a Delivery<'a>,
     pub environment: Rc<Environment<'a>>,
     pub journal: Rc<Journal>,
-    /// After this time the outcome of an attempt counts as unknown.
-    pub time_limit: Duration,
+    /// After its deadline the outcome of an attempt counts as unknown.
+    pub deadlines: RefCell<Deadlines>,
 }
 
 pub(super) struct Response {
@@ -40,13 +43,17 @@ impl Channel<'_> {
         record: &FileRecord,
         sending: Traffic,
     ) -> Result<Response, Failure> {
-        match tokio::time::timeout(self.time_limit, self.exchange(record, sending)).await {
-            Ok(response) => response,
-            Err(_) => Ok(Response::missing(
-                Answer::Unknown,
-                &format!("no response within {}", duration(self.time_limit)),
-            )),
+        let attempt = self.deadlines.borrow_mut().begin(Instant::now());
+        let time_left = || self.deadlines.borrow_mut().time_left(attempt, Instant::now());
+        let mut exchange = pin!(self.exchange(record, sending));
+        while let Some(time) = time_left() {
+            if let Ok(response) = tokio::time::timeout(time, &mut exchange).await {
+                self.deadlines.borrow_mut().note_response(attempt, Instant::now());
+                return response;
+            }
         }
+        let limit = duration(self.deadlines.borrow().time_limit);
+        Ok(Response::missing(Answer::Unknown, &format!("no response within {limit}")))
     }
 
     async fn exchange(&self, record: &FileRecord, sending: Traffic) -> Result<Response, Failure> {

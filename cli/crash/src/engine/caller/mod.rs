@@ -1,9 +1,10 @@
 //! The caller sends the requests of `--requests` as the feeder releases them, and outlives the
 //! application's crashes. An accepted request becomes input of the run, and so needs a result.
 //!
-//! `ledger` decides what is sent when, `channel` sends it, and `http` makes the request of `--url`.
+//! `ledger` decides what is sent when, `channel` sends it, `deadlines` gives it up, and `http` makes the request of `--url`.
 
 mod channel;
+mod deadlines;
 mod http;
 mod ledger;
 
@@ -25,6 +26,7 @@ use super::wiring::{Variables, Wiring};
 use crate::judge::{Criteria, IdRule, Position, Record, RequestStep, Side, Traffic};
 use crate::plan::{Delivery, Plan};
 use channel::{Channel, Response};
+use deadlines::Deadlines;
 use http::{HttpRequest, Listener};
 use ledger::{Answer, Fate, Ledger};
 
@@ -64,7 +66,7 @@ impl<'a> Caller<'a> {
                 delivery,
                 environment,
                 journal,
-                time_limit: plan.patience / 2,
+                deadlines: Deadlines::new(plan.patience / 2).into(),
             }),
             criteria: &plan.criteria,
             ledger: Ledger::new(usually_rejected, Instant::now()),
