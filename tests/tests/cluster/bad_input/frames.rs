@@ -103,6 +103,8 @@ fn random_bytes_on_both_listeners_do_not_affect_others() {
             held.push(send(address, &hello(&bytes)));
         }
         if seed % 20 == 0 {
+            // On a busy machine, the TLS handshakes of all rounds together take longer than the producer waits.
+            scene.load.wait_for_more(5);
             held.clear();
         }
     }
