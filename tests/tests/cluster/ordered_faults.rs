@@ -42,6 +42,8 @@ fn a_broker_that_is_cut_off_from_clients_is_silent_until_it_is_healed() {
     // Closing takes no more effect than anything else.
     local.run(&["kill", "1", "--stay-down"]);
     local.run(&["restart", "1"]);
+    // The tunnel of a secured cluster accepts a connection, and closes it, while the node does not listen yet.
+    eventually("the restarted node is silent", || is_silent(&mut asks(address)).then_some(()));
     assert!(is_silent(&mut asks(address)), "a restart does not mend the network");
     local.run(&["heal"]);
     let mut healed = asks(address);
