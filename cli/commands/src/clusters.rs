@@ -199,7 +199,13 @@ async fn test(name: &str, timeout_ms: u64, output: OutputArgs) -> Result<(), Fai
     });
     keys::warn_of_ignored(target.properties()?);
     let (client, failed) = (target.client()?, || format!("cannot reach cluster '{name}'"));
-    let metadata = client.metadata(None).await.doing(failed)?;
+    let mut metadata = client.metadata(None).await.doing(failed)?;
+    // Metadata lists a broker for a while after it is fenced.
+    let registered = client.describe_cluster().await.doing(failed)?.brokers;
+    for fenced in registered.iter().filter(|broker| broker.is_fenced) {
+        notice(&format!("warning: broker {} is fenced, and is not tested", fenced.broker_id.0));
+        metadata.brokers.remove(&fenced.broker_id.0);
+    }
     // The addresses that brokers advertise may fail although the bootstrap server answers.
     for broker in metadata.brokers.values() {
         kraft_client::Connection::open(&broker.address(), client.options())
