@@ -11,7 +11,8 @@ NEEDS = {
     "mount namespaces": "unshare --map-root-user --mount true",
     "PostgreSQL's server": "compgen -G '/usr/lib/postgresql/*/bin/postgres'",
     # The tools in PATH may be of another LLVM than the compiler.
-    "rustup's llvm-tools": 'type "${LLVM_PROFDATA:-$(rustc --print target-libdir)/../bin/llvm-profdata}"',
+    "rustup's llvm-tools": '[ -x "$(rustc --print target-libdir)/../bin/llvm-profdata" ]',
+    "rustup's llvm-tools or LLVM_PROFDATA": 'type "${LLVM_PROFDATA:-$(rustc --print target-libdir)/../bin/llvm-profdata}"',
     "aarch64-linux-gnu-gcc": "type aarch64-linux-gnu-gcc",
     "cargo-zigbuild": "type cargo-zigbuild",
     "redis-server": "type redis-server",
