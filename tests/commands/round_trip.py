@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""`kraft export` of Apache Kafka, applied to an empty kraft cluster and back, gives no difference."""
+"""`kraft export` of Apache Kafka, applied to an empty kraft cluster and back, gives no difference. `apply` also moves Kafka's replicas."""
 
 import json
+import subprocess
 from pathlib import Path
 
-from harness import ApacheKafka, Cluster, Kraft, java, run, run_main
+from harness import KRAFT, ApacheKafka, Cluster, Kraft, java, run, run_main
 
 WITH_ACLS = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
 EXACTLY = "--delete=topics,settings,acls,quotas"
@@ -15,7 +16,7 @@ def apply(cluster: Cluster, text: str, *options: str) -> int:
     return len(json.loads(cluster.kraft("apply", "-", "-o", "json", *options, input=text.encode()))["changes"])
 
 
-def main() -> None:
+def round_trip() -> None:
     declared = Path(__file__).with_name("declared.yaml").read_text()
     with ApacheKafka(WITH_ACLS) as kafka, Kraft(WITH_ACLS) as kraft:
         empty = kafka.kraft("export")
@@ -35,6 +36,29 @@ def main() -> None:
         apply(kafka, of_kraft)
         assert kafka.kraft("export") == of_kafka
     print("the round trip gives no difference")
+
+
+def replication_factors() -> None:
+    with ApacheKafka({"delete.topic.enable": "false"}, brokers=[1, 2, 3]) as kafka:
+        for factor, min_isr in [(1, 1), (3, 3), (2, 2), (1, 1)]:
+            topic = {"name": "orders", "partitions": 3, "replication_factor": factor, "config": {"min.insync.replicas": min_isr}}
+            declared = json.dumps({"topics": [topic]})
+            assert apply(kafka, declared) > 0
+            assert apply(kafka, declared, "--delete=settings", "--check") == 0
+            kafka.kraft("produce", "orders", input=f"{factor}\n".encode())
+        assert sorted(kafka.kraft("consume", "orders", "--from-beginning", "--exit-at-end").split()) == ["1", "1", "2", "3"]
+
+        before = kafka.kraft("export")
+        refused = subprocess.run([KRAFT, "apply", "-", "--delete=topics", *kafka.target], input="topics: [{name: other}]",
+                                 capture_output=True, text=True, check=False)
+        assert refused.returncode == 1 and "delete.topic.enable=false" in refused.stderr, refused
+        assert kafka.kraft("export") == before
+    print("replication factors change, and a refused deletion changes nothing")
+
+
+def main() -> None:
+    round_trip()
+    replication_factors()
 
 
 if __name__ == "__main__":

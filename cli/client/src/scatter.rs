@@ -106,18 +106,6 @@ impl Client {
         Ok(partitions.iter().map(|name| (name.clone(), leader(name.clone()))).collect())
     }
 
-    /// Metadata lists a broker for a while after it is fenced. If all are fenced, all are returned.
-    async fn unfenced_brokers(&self) -> Result<Vec<i32>, ClientError> {
-        let listed = Vec::from_iter(self.metadata(Some(&[])).await?.brokers.into_keys());
-        let mut unfenced = listed.clone();
-        if let Ok(cluster) = self.describe_cluster_once(self.options().request_timeout).await {
-            unfenced.retain(|id| {
-                !cluster.brokers.iter().any(|broker| broker.broker_id.0 == *id && broker.is_fenced)
-            });
-        }
-        Ok(if unfenced.is_empty() { listed } else { unfenced })
-    }
-
     /// Asks all brokers at once. If one fails, all are asked again, because others may have taken over its work.
     pub(crate) async fn of_each_broker<T, F: Future<Output = Result<T, ClientError>>>(
         &self,

@@ -11,7 +11,7 @@ use kraft_model::access::{
     ANY, Acl, AclFilter, CLUSTER, Entry, Operation, Pattern, PatternFilter, PatternType,
     Permission, Principal, ResourceType,
 };
-use kraft_output::{Failure, OutputArgs, notice, table};
+use kraft_output::{Failure, OutputArgs, notice, table, visible};
 
 /// Show and change what users may do
 ///
@@ -92,6 +92,9 @@ struct Selection {
     /// Only the ACLs of this user
     #[arg(long)]
     user: Option<String>,
+    /// Only the ACLs of this principal, of any type: Role:ops
+    #[arg(long, value_name = "TYPE:NAME", value_parser = typed_principal, conflicts_with = "user")]
+    principal: Option<Principal>,
     /// Only the ACLs of this topic. 'list' shows all ACLs that apply to it
     #[arg(long, value_name = "NAME")]
     topic: Option<String>,
@@ -125,15 +128,22 @@ fn principal(user: &str) -> Principal {
     Principal::try_from(user.to_owned()).ok().filter(|_| has_type).unwrap_or(Principal::user(user))
 }
 
+fn typed_principal(text: &str) -> Result<Principal, String> {
+    Principal::try_from(text.to_owned())
+        .map_err(|_| "TYPE:NAME is expected, such as User:ann".to_owned())
+}
+
 pub fn run(args: &AclsArgs) -> Result<(), Failure> {
     let client = args.target.client()?;
     block_on(async {
         match &args.command {
             AclsCommand::List(selection) => {
-                let filter = selection
-                    .or_as_written(&client, selection.filter(PatternFilter::Match))
-                    .await?;
-                let rows = acls::list(&client, &filter).await?;
+                let filter = selection.filter(PatternFilter::Match);
+                let mut rows = acls::list(&client, &filter).await?;
+                if let Some(written) = selection.user_as_principal().filter(|_| rows.is_empty()) {
+                    let principal = Some(written.to_owned());
+                    rows = acls::list(&client, &AclFilter { principal, ..filter }).await?;
+                }
                 args.output.answer(&rows, |rows| text(rows, None))
             }
             AclsCommand::Remove { selection, .. } if selection.removed(false) == acls::EVERY => {
@@ -141,7 +151,8 @@ pub fn run(args: &AclsArgs) -> Result<(), Failure> {
                     .next("pass --user, --topic, --group or --operation"))
             }
             AclsCommand::Remove { selection, prefixed, dry_run } => {
-                let filter = selection.or_as_written(&client, selection.removed(*prefixed)).await?;
+                let filter = selection.removed(*prefixed);
+                selection.warn_of_other_principal(&client, &filter).await?;
                 remove(args, &client, &filter, *dry_run).await
             }
             AclsCommand::Allow(new) => add(args, &client, new, Permission::Allow).await,
@@ -243,27 +254,37 @@ impl Selection {
         })
     }
 
-    /// `--user Role:ops` names a user. If that has no such ACL, it is a principal of another type.
-    async fn or_as_written(
+    /// `--user Role:ops` names a user. Returns such a text, which may be meant as a principal of another type.
+    fn user_as_principal(&self) -> Option<&str> {
+        self.user
+            .as_deref()
+            .filter(|user| user.contains(':') && principal(user).to_string() != *user)
+    }
+
+    /// A removal does not fall back to that principal, because a repeated one would then take another's ACLs.
+    async fn warn_of_other_principal(
         &self,
         client: &Client,
-        filter: AclFilter,
-    ) -> Result<AclFilter, Failure> {
-        let may_have_type = self.user != filter.principal
-            && self.user.as_ref().is_some_and(|user| user.contains(':'));
-        if may_have_type && acls::list(client, &filter).await?.is_empty() {
-            return Ok(AclFilter { principal: self.user.clone(), ..filter });
+        filter: &AclFilter,
+    ) -> Result<(), Failure> {
+        let Some(written) = self.user_as_principal() else { return Ok(()) };
+        let other = AclFilter { principal: Some(written.to_owned()), ..filter.clone() };
+        if !acls::list(client, &other).await?.is_empty() {
+            notice(&visible(&format!(
+                "warning: --user selects User:{written}, so the ACLs of {written} stay; --principal selects those"
+            )));
         }
-        Ok(filter)
+        Ok(())
     }
 
     fn filter(&self, pattern: PatternFilter) -> AclFilter {
         let (resource, name) = self.resource().unzip();
+        let selected = self.principal.clone().or(self.user.as_deref().map(principal));
         AclFilter {
             resource,
             pattern,
             name,
-            principal: self.user.as_deref().map(|user| principal(user).to_string()),
+            principal: selected.as_ref().map(Principal::to_string),
             host: self.host.clone(),
             operation: self.operation,
             permission: self

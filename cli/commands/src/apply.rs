@@ -104,7 +104,7 @@ pub fn apply(args: &ApplyArgs) -> Result<(), Failure> {
             // Output that nobody reads (`| head`) must not end the command as if all were done.
             let _ = lines_of(&difference).iter().try_for_each(|text| line(&visible(text)));
         }
-        difference.warn_of_typing_errors(&wanted);
+        difference.warn_of_typing_errors(&client, &wanted).await;
         let mut made = Vec::new();
         let result = match steps.len() {
             0 => Ok(()),

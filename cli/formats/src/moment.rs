@@ -25,7 +25,7 @@ pub fn duration_ms(text: &str) -> Option<i64> {
     number.parse::<i64>().ok()?.checked_mul(unit)
 }
 
-const EXAMPLES: &str = "-10m, 2026-12-24T01:55+01:00, or seconds or milliseconds since 1970";
+const EXAMPLES: &str = "now, -10m, 2026-12-24T01:55+01:00, or seconds or milliseconds since 1970";
 
 /// The time in an option.
 pub fn of_option(text: &str) -> Result<i64, String> {
@@ -41,8 +41,11 @@ pub fn of_option(text: &str) -> Result<i64, String> {
     Ok(ms)
 }
 
-/// As [`absolute`], or `-10m` or `10m` for ten minutes ago.
+/// As [`absolute`], or `now`, or `-10m` or `10m` for ten minutes ago.
 pub fn parse(text: &str, now_ms: i64) -> Option<i64> {
+    if text == "now" {
+        return Some(now_ms);
+    }
     let ago = duration_ms(text.strip_prefix('-').unwrap_or(text));
     ago.map(|ago| now_ms - ago).or_else(|| absolute(text))
 }
@@ -105,6 +108,7 @@ mod tests {
     #[test]
     fn a_time_may_be_relative_or_a_date() {
         assert_eq!(parse("-10m", 1_000_000), Some(400_000));
+        assert_eq!(parse("now", 7), Some(7));
         assert_eq!(parse("5", 0), Some(5));
         assert_eq!(parse("1970-01-02 00:01", 0), Some(DAY_MS + 60_000));
         assert_eq!(parse("1d", DAY_MS + 5), Some(5));

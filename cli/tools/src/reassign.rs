@@ -268,11 +268,8 @@ fn all_moves(survey: &Survey, targets: &Targets) -> Vec<Step> {
 async fn clear_throttles(client: &Client, targets: &Targets) -> Result<String, Fault> {
     let topics = BTreeSet::from_iter(targets.keys().map(|it| it.0.clone()));
     throttle::clear(client, &topics).await?;
-    let brokers = several(
-        "broker",
-        " ",
-        client.metadata(Some(&[])).await?.brokers.keys().map(i32::to_string),
-    );
+    let brokers =
+        several("broker", " ", client.unfenced_brokers().await?.iter().map(i32::to_string));
     Ok(format!(
         "Clearing broker-level throttles on {brokers}\nClearing topic-level throttles on {}",
         several("topic", " ", topics)

@@ -289,7 +289,13 @@ fn addresses_settle_and_what_brokers_cannot_validate_is_foreseen() {
     );
     ends(&local, 0, "apply k.yaml");
     ends(&local, 0, "apply k.yaml --check --delete acls,quotas");
-    assert!(ends(&local, 0, "acls remove --user Role:ops --whole-cluster").contains("1 removed"));
+    assert!(ends(&local, 0, "acls list --user Role:ops").contains("Role:ops"));
+    let said = ends(&local, 0, "acls remove --user Role:ops --whole-cluster");
+    assert!(said.contains("no ACL matches") && said.contains("--principal"), "{said}");
+    ends(&local, 2, "acls remove --principal ops");
+    assert!(
+        ends(&local, 0, "acls remove --principal Role:ops --whole-cluster").contains("1 removed")
+    );
 
     let before = exported(&local);
     write(&local, &format!("topics: [{{name: order}}]\n{}", acl("10.0.0.0/8")));
@@ -326,6 +332,8 @@ fn a_user_with_some_rights_makes_all_of_a_file_or_nothing() {
     ends(&local, 0, "wait");
     let said = ends(&local, 0, "acls allow ap read --topic ordres --dry-run");
     assert!(said.contains("mean 'app'?") && said.contains("mean 'orders'?"), "{said}");
+    write(&local, "acls: [{principal: 'User:app', allow: read, topic: ordres}]");
+    assert!(ends(&local, 0, "apply k.yaml --dry-run").contains("mean 'orders'?"));
     assert!(as_ann(1, "quotas set --user x producer_byte_rate=1").contains("USER alter-configs"));
 
     write(&local, "topics: [{name: new}, {name: orders, replication_factor: 2}]");

@@ -262,6 +262,13 @@ fn a_user_who_may_only_look_gets_answers_and_no_passing_dry_run() {
     said(&local, 0, "acls allow CN=ann describe --topic t --group g");
     let ann = |line| format!("{line} --command-config .kraft/secure/ann.properties");
     says(&local, 0, &ann("health"), &["an unknown size", "CLUSTER_AUTHORIZATION_FAILED"]);
+    says(&local, 0, &ann("topics describe t"), &["the sizes on broker 1 are unknown"]);
+    says(
+        &local,
+        1,
+        &ann("topics delete t --dry-run"),
+        &["delete.topic.enable of broker 1 is unknown"],
+    );
     says(&local, 1, &ann("groups delete g --dry-run"), &["GROUP_AUTHORIZATION_FAILED"]);
     let reset = ann("groups reset-offsets g --to-latest --dry-run");
     says(&local, 1, &reset, &["GROUP_AUTHORIZATION_FAILED"]);
@@ -308,18 +315,22 @@ fn a_busy_registry_is_asked_again_until_the_timeout() {
 }
 
 #[test]
-fn a_fenced_broker_is_not_asked_for_its_groups() {
+fn a_fenced_broker_is_not_asked() {
     let local = Local::up(&[
         "--controllers=1",
         "--brokers=2",
+        "--topic=t",
+        "--set=delete.topic.enable=false",
         "--set=broker.session.timeout.ms=3000",
         "--set=broker.heartbeat.interval.ms=500",
     ]);
-    local.run(&["pause", "3"]);
-    eventually("only broker 3 is fenced", || {
+    local.run(&["pause", "2"]);
+    eventually("only broker 2 is fenced", || {
         let brokers = &local.json(&["brokers", "list"])["brokers"];
-        (brokers[0]["fenced"] == false && brokers[1]["fenced"] == true).then_some(())
+        (brokers[0]["fenced"] == true && brokers[1]["fenced"] == false).then_some(())
     });
-    local.run(&["groups", "list", "--timeout-ms", "6000"]);
-    local.run(&["resume", "3"]);
+    says(&local, 1, "topics delete t --dry-run", &["broker 3 has delete.topic.enable=false"]);
+    said(&local, 0, "groups list --timeout-ms 6000");
+    said(&local, 0, "features describe --timeout-ms 6000");
+    local.run(&["resume", "2"]);
 }

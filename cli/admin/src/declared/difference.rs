@@ -59,7 +59,7 @@ impl Difference {
     }
 
     /// Warns of a new topic that resembles one which the file lacks, and of a new ACL whose topic resembles another.
-    pub fn warn_of_typing_errors(&self, wanted: &Declaration) {
+    pub async fn warn_of_typing_errors(&self, client: &Client, wanted: &Declaration) {
         let mut others = Vec::from_iter(
             self.undeclared.iter().filter(|(part, _)| *part == Part::Topics).map(|(_, name)| name),
         );
@@ -71,13 +71,17 @@ impl Difference {
                 Change::AddAcl(Acl { on, .. })
                     if (on.resource, on.pattern) == (ResourceType::Topic, PatternType::Literal) =>
                 {
-                    in_acls.insert(&on.name);
+                    in_acls.insert(on.name.clone());
                 }
                 _ => {}
             }
         }
+        let Some(declared) = &wanted.topics else {
+            // The comparison has not listed the cluster's topics.
+            return typos::warn_of_topics(client, &Vec::from_iter(in_acls)).await;
+        };
         created.iter().for_each(|name| typos::warn("topic", name, others.iter().copied()));
-        others.extend(wanted.topics.iter().flat_map(BTreeMap::keys));
+        others.extend(declared.keys());
         in_acls.iter().for_each(|name| typos::warn("topic", name, others.iter().copied()));
     }
 

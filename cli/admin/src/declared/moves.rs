@@ -37,10 +37,19 @@ impl NewFactor {
         loop {
             let survey = Survey::of(client).await?;
             let shown = survey.partition(&(self.topic.clone(), 0))?.min_isr;
-            if expected.is_none_or(|count| count == shown)
-                || began.elapsed() > client.options().total_timeout
-            {
+            let Some(expected) = expected.filter(|&count| count != shown) else {
                 return plans::factor(&survey, &self.topic, self.factor);
+            };
+            // A plan may lower the value for a while, and would then bring back the old one.
+            if began.elapsed() > client.options().total_timeout {
+                return Err(Failure::new(format!(
+                    "cannot move the replicas of topic '{}'",
+                    self.topic
+                ))
+                .because(format!(
+                    "a broker still shows {MIN_INSYNC_REPLICAS}={shown}, and not {expected}"
+                ))
+                .next("run 'kraft health', and apply the file again"));
             }
             tokio::time::sleep(POLL).await;
         }

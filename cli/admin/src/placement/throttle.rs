@@ -29,7 +29,7 @@ impl Throttle {
         let copying = steps.iter().filter(|it| it.added().next().is_some());
         let involved: BTreeSet<_> =
             copying.flat_map(|it| it.from.iter().chain(&it.replicas)).collect();
-        for id in running(client).await?.iter().filter(|id| involved.contains(id)) {
+        for id in client.unfenced_brokers().await?.iter().filter(|id| involved.contains(id)) {
             self.set(
                 client,
                 ResourceKind::Broker,
@@ -113,7 +113,7 @@ impl Throttle {
 
     /// A broker that is down keeps its rate, which has no effect without the keys of a topic.
     pub async fn undo(self, client: &Client) -> Result<(), ClientError> {
-        let alive: Vec<_> = running(client).await?.iter().map(i32::to_string).collect();
+        let alive: Vec<_> = client.unfenced_brokers().await?.iter().map(i32::to_string).collect();
         for (kind, name, changes) in self.0.into_iter().rev() {
             if kind == ResourceKind::Topic || alive.contains(&name) {
                 unless_deleted(client.alter_configs(kind, &name, &changes, false).await)?;
@@ -129,7 +129,7 @@ pub async fn clear(
     topics: impl IntoIterator<Item = &String>,
 ) -> Result<(), ClientError> {
     let deleted = |keys: [&str; 2]| keys.map(|key| AlterOp::Delete(key.to_owned())).to_vec();
-    let brokers = running(client).await?.into_iter();
+    let brokers = client.unfenced_brokers().await?.into_iter();
     let brokers = brokers.map(|id| (ResourceKind::Broker, id.to_string(), deleted(RATES)));
     let topics =
         topics.into_iter().map(|name| (ResourceKind::Topic, name.clone(), deleted(REPLICAS)));
@@ -148,12 +148,6 @@ pub async fn topics_of_moves(client: &Client) -> Result<BTreeSet<String>, Client
         );
     }
     Ok(found)
-}
-
-/// Metadata still lists a broker for a while after its death.
-async fn running(client: &Client) -> Result<Vec<i32>, ClientError> {
-    let brokers = client.describe_cluster().await?.brokers;
-    Ok(brokers.iter().filter(|it| !it.is_fenced).map(|it| it.broker_id.0).collect())
 }
 
 fn unless_deleted(result: Result<(), ClientError>) -> Result<(), ClientError> {

@@ -8,7 +8,7 @@ use futures_util::future::try_join_all;
 use kraft_client::{Client, ResourceKind, within};
 use kraft_model::ErrorCode;
 use kraft_model::access::Operation;
-use kraft_output::{Context, Failure};
+use kraft_output::{Context, Failure, notice, visible};
 
 use super::quorum::is_timeout;
 use crate::placement::Plan;
@@ -95,16 +95,20 @@ pub async fn check_plan_permissions(
     try_join_all(checks).await.map(drop)
 }
 
-/// Fails if a broker shows `delete.topic.enable=false`. Not every user may see that.
+/// Fails if a broker shows `delete.topic.enable=false`, and warns if it does not show its settings.
 pub async fn check_topic_deletion_enabled(client: &Client, what: &str) -> Result<(), Failure> {
-    let brokers = client.metadata(Some(&[])).await.doing(|| format!("cannot {what}"))?.brokers;
-    let Some(id) = brokers.keys().next().map(i32::to_string) else { return Ok(()) };
-    let keys = within(
-        client.options().total_timeout / 6,
-        client.describe_configs(ResourceKind::Broker, &id),
-    )
-    .await;
-    let key = keys.into_iter().flatten().find(|key| key.name == "delete.topic.enable");
+    let brokers = client.unfenced_brokers().await.doing(|| format!("cannot {what}"))?;
+    let Some(id) = brokers.first().map(i32::to_string) else { return Ok(()) };
+    let asked = client.describe_configs(ResourceKind::Broker, &id);
+    let key = match within(client.options().total_timeout / 6, asked).await {
+        Ok(keys) => keys.into_iter().find(|key| key.name == "delete.topic.enable"),
+        Err(error) => {
+            notice(&visible(&format!(
+                "warning: delete.topic.enable of broker {id} is unknown, so a deletion may still be refused: {error}"
+            )));
+            None
+        }
+    };
     if key.and_then(|key| key.value).is_some_and(|value| value.eq_ignore_ascii_case("false")) {
         return Err(Failure::new(format!("cannot {what}"))
             .because(format!("broker {id} has delete.topic.enable=false"))

@@ -72,6 +72,16 @@ pub async fn describe(
     names: &[String],
     only_under_replicated: bool,
 ) -> Result<Vec<TopicDescription>, Failure> {
+    let mut described = describe_without_sizes(client, names, only_under_replicated).await?;
+    add_sizes(client, &mut described).await;
+    Ok(described)
+}
+
+async fn describe_without_sizes(
+    client: &Client,
+    names: &[String],
+    only_under_replicated: bool,
+) -> Result<Vec<TopicDescription>, Failure> {
     let mut topics = Vec::new();
     for (name, found) in
         names.iter().zip(join_all(names.iter().map(|name| client.existing_topic(name))).await)
@@ -111,7 +121,6 @@ pub async fn describe(
             name: topic.name,
         });
     }
-    add_sizes(client, &mut described).await;
     Ok(described)
 }
 
@@ -124,6 +133,7 @@ async fn add_sizes(client: &Client, topics: &mut [TopicDescription]) {
     let names = Vec::from_iter(BTreeSet::from_iter(all().map(|it| it.0)));
     let disks =
         Disks::glance(client, BTreeSet::from_iter(all().filter_map(|it| it.1)), Some(&names)).await;
+    disks.warn_of_silent();
     for topic in topics {
         for it in &mut topic.partitions {
             it.size_bytes = it
@@ -313,7 +323,7 @@ impl NewNames {
 
 /// Warns if a topic that exists is not as it would have been created. What cannot be read is not compared.
 pub async fn warn_of_differences(client: &Client, wanted: &NewTopic) {
-    let described = describe(client, std::slice::from_ref(&wanted.name), false).await;
+    let described = describe_without_sizes(client, std::slice::from_ref(&wanted.name), false).await;
     let Ok([found]) = described.as_deref() else { return };
     let replicas = found.partitions.first().map_or(0, |first| first.replicas.len());
     let mut others = Vec::new();

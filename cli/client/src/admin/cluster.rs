@@ -52,6 +52,19 @@ impl Client {
         Ok(response)
     }
 
+    /// Returns the brokers that are worth asking, in order. Metadata alone lists a broker for a while after it is fenced.
+    /// If all are fenced, or the cluster does not say which are, all of Metadata's are returned.
+    pub async fn unfenced_brokers(&self) -> Result<Vec<i32>, ClientError> {
+        let listed = Vec::from_iter(self.metadata(Some(&[])).await?.brokers.into_keys());
+        let mut unfenced = listed.clone();
+        if let Ok(cluster) = self.describe_cluster_once(self.options().request_timeout).await {
+            unfenced.retain(|id| {
+                !cluster.brokers.iter().any(|broker| broker.broker_id.0 == *id && broker.is_fenced)
+            });
+        }
+        Ok(if unfenced.is_empty() { listed } else { unfenced })
+    }
+
     /// Removes a broker from the metadata.
     pub async fn unregister_broker(&self, id: i32) -> Result<(), ClientError> {
         let request = UnregisterBrokerRequest::default().with_broker_id(id.into());

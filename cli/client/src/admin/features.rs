@@ -11,6 +11,7 @@ use proto_kafka::messages::{ApiKey, ApiVersionsResponse, UpdateFeaturesRequest};
 use crate::connection::{Connection, api_versions_request};
 use crate::error::ClientError;
 use crate::fields::text;
+use crate::overlap::together;
 use crate::retry::retrying;
 use crate::routing::Client;
 
@@ -43,12 +44,14 @@ impl From<ApiVersionsResponse> for Features {
 }
 
 impl Client {
-    /// The features according to each broker that responds. There is at least one.
+    /// The features according to each unfenced broker that responds. There is at least one.
     pub async fn features(&self) -> Result<BTreeMap<i32, Features>, ClientError> {
         retrying(self.options(), async || {
             let (mut all, mut last) = (BTreeMap::new(), ClientError::UnknownBroker(-1));
-            for id in self.refresh(Some(&[])).await?.brokers.into_keys() {
-                match self.features_of(id).await {
+            let brokers = self.unfenced_brokers().await?;
+            let answers = together(brokers.iter().map(|&id| self.features_of(id)).collect()).await;
+            for (id, answer) in brokers.into_iter().zip(answers) {
+                match answer {
                     Ok(features) => drop(all.insert(id, features)),
                     Err(error) => last = error,
                 }
@@ -90,7 +93,7 @@ impl Client {
     async fn serving(&self, api: ApiKey) -> Result<Arc<Connection>, ClientError> {
         let any = self.controller().await?;
         if any.version(api).is_err() {
-            for id in self.refresh(Some(&[])).await?.brokers.into_keys() {
+            for id in self.unfenced_brokers().await? {
                 if let Ok(other) = self.broker(id).await
                     && other.version(api).is_ok()
                 {

@@ -139,12 +139,9 @@ impl DeleteArgs {
                 "warning: '{name}' has the name of an internal topic, in which brokers or registries keep their state"
             )));
         }
-        let known = client
-            .metadata(None)
-            .await
-            .doing(|| format!("cannot delete topic '{}'", names.join("', '")))?
-            .topics;
         if !self.if_exists {
+            let failed = || format!("cannot delete topic '{}'", names.join("', '"));
+            let known = client.metadata(None).await.doing(failed)?.topics;
             names.iter().for_each(|name| typos::warn("topic", name, known.keys()));
         }
         if self.dry_run {
