@@ -18,13 +18,13 @@ fn meant<'a>(name: &str, known: impl Iterator<Item = &'a String> + Clone) -> Opt
 }
 
 /// Names like `orders` and `orders2`, or `orders-a` and `orders-b`, differ on purpose.
-fn are_siblings(one: &str, other: &str) -> bool {
+fn are_siblings<'a>(one: &'a str, other: &'a str) -> bool {
     let without_digits = |name: &str| name.replace(char::is_numeric, "");
-    let long_words = |name: &str| {
-        String::from_iter(name.split(['.', '-', '_']).filter(|word| word.len() > SHORT_WORD))
-    };
+    let words = |name: &'a str| name.split(['.', '-', '_']);
+    let long_words = |name| String::from_iter(words(name).filter(|word| word.len() > SHORT_WORD));
+    let differ_in_short_word = words(one).ne(words(other)) && long_words(one) == long_words(other);
     without_digits(one) == without_digits(other)
-        || (one.len() == other.len() && long_words(one) == long_words(other))
+        || (one.len() == other.len() && differ_in_short_word)
 }
 
 pub fn warn<'a>(kind: &str, name: &str, known: impl Iterator<Item = &'a String> + Clone) {
@@ -42,9 +42,11 @@ pub async fn warn_of_topics(client: &Client, names: &[String]) {
 }
 
 /// Brokers know only the users who log in by SCRAM.
-pub async fn warn_of_user(client: &Client, name: &str) {
-    if let Ok(users) = client.users(None).await {
-        warn("user", name, users.iter().map(|user| &user.name));
+pub async fn warn_of_users(client: &Client, names: &[&str]) {
+    if !names.is_empty()
+        && let Ok(users) = client.users(None).await
+    {
+        names.iter().for_each(|name| warn("user", name, users.iter().map(|user| &user.name)));
     }
 }
 
@@ -55,6 +57,7 @@ mod tests {
         let known = ["orders", "border", "log-1", "a"].map(str::to_owned);
         let meant = |name| super::meant(name, known.iter()).map(String::as_str);
         assert_eq!(["ordres", "Orders", "orderss"].map(meant), [Some("orders"); 3]);
+        assert_eq!(meant("log_1"), Some("log-1"));
         assert_eq!(["border", "log-b", "orders2", "b", "offers"].map(meant), [None; 5]);
     }
 }

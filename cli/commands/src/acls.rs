@@ -177,7 +177,7 @@ async fn add(
         principal(&new.user)
     );
     check_controller(client, "add the ACLs").await?;
-    typos::warn_of_user(client, principal(&new.user).name()).await;
+    typos::warn_of_users(client, &[principal(&new.user).name()]).await;
     if !new.prefixed {
         typos::warn_of_topics(client, &new.resources.topic).await;
     }

@@ -127,7 +127,7 @@ pub fn run(args: &QuotasArgs) -> Result<(), Failure> {
         let what = format!("change the quotas of {}", change.entity);
         check_controller(&client, &what).await?;
         if let Some(Name::Exact(user)) = &change.entity.user {
-            typos::warn_of_user(&client, user).await;
+            typos::warn_of_users(&client, &[user]).await;
         }
         args.target.before_change(Effect::Changes, &what, dry_run)?;
         quotas::alter(&client, &change, dry_run).await

@@ -332,8 +332,14 @@ fn a_user_with_some_rights_makes_all_of_a_file_or_nothing() {
     ends(&local, 0, "wait");
     let said = ends(&local, 0, "acls allow ap read --topic ordres --dry-run");
     assert!(said.contains("mean 'app'?") && said.contains("mean 'orders'?"), "{said}");
-    write(&local, "acls: [{principal: 'User:app', allow: read, topic: ordres}]");
-    assert!(ends(&local, 0, "apply k.yaml --dry-run").contains("mean 'orders'?"));
+    write(
+        &local,
+        "acls: [{principal: 'User:ap', allow: read, topic: ordres}]\nquotas: [{user: admn, producer_byte_rate: 1MB}]",
+    );
+    let said = ends(&local, 0, "apply k.yaml --dry-run");
+    for meant in ["orders", "app", "admin"] {
+        assert!(said.contains(&format!("mean '{meant}'?")), "{said}");
+    }
     assert!(as_ann(1, "quotas set --user x producer_byte_rate=1").contains("USER alter-configs"));
 
     write(&local, "topics: [{name: new}, {name: orders, replication_factor: 2}]");

@@ -263,12 +263,7 @@ fn a_user_who_may_only_look_gets_answers_and_no_passing_dry_run() {
     let ann = |line| format!("{line} --command-config .kraft/secure/ann.properties");
     says(&local, 0, &ann("health"), &["an unknown size", "CLUSTER_AUTHORIZATION_FAILED"]);
     says(&local, 0, &ann("topics describe t"), &["the sizes on broker 1 are unknown"]);
-    says(
-        &local,
-        1,
-        &ann("topics delete t --dry-run"),
-        &["delete.topic.enable of broker 1 is unknown"],
-    );
+    says(&local, 1, &ann("topics delete t --dry-run"), &["delete.topic.enable is unknown"]);
     says(&local, 1, &ann("groups delete g --dry-run"), &["GROUP_AUTHORIZATION_FAILED"]);
     let reset = ann("groups reset-offsets g --to-latest --dry-run");
     says(&local, 1, &reset, &["GROUP_AUTHORIZATION_FAILED"]);
@@ -331,6 +326,31 @@ fn a_fenced_broker_is_not_asked() {
     });
     says(&local, 1, "topics delete t --dry-run", &["broker 3 has delete.topic.enable=false"]);
     said(&local, 0, "groups list --timeout-ms 6000");
-    said(&local, 0, "features describe --timeout-ms 6000");
+    says(&local, 0, "features describe", &["the features of broker 2 are unknown"]);
     local.run(&["resume", "2"]);
+}
+
+#[test]
+fn no_change_relies_on_a_broker_that_hangs_and_is_not_fenced_yet() {
+    let local = up("--controllers 1 --brokers 3 --set broker.session.timeout.ms=600000 \
+        --set replica.lag.time.max.ms=600000 --set delete.topic.enable=false");
+    said(&local, 0, "topics create t -p 3 -r 3 -c min.insync.replicas=1");
+    said(&local, 0, "wait");
+    said(&local, 0, "pause 2");
+    let hangs = "broker 2, which does not respond";
+    let refusals = [
+        ("topics alter t -r 1", hangs),
+        ("partitions move t/0 --to 2", hangs),
+        ("brokers maintenance 3 --dry-run", hangs),
+        ("topics delete t --dry-run", "broker 3 has delete.topic.enable=false"),
+    ];
+    std::thread::scope(|scope| {
+        for (line, cause) in refusals {
+            let local = &local;
+            scope.spawn(move || says(local, 1, line, &[cause]));
+        }
+    });
+    // A plan that does without this broker is accepted.
+    said(&local, 0, "partitions move t/0 --to 3,4 --dry-run");
+    said(&local, 0, "resume 2");
 }

@@ -58,8 +58,16 @@ impl Difference {
         Ok(difference)
     }
 
-    /// Warns of a new topic that resembles one which the file lacks, and of a new ACL whose topic resembles another.
+    /// Warns of a new topic that resembles one which the file lacks, and of a new ACL or quota whose topic or user resembles another.
     pub async fn warn_of_typing_errors(&self, client: &Client, wanted: &Declaration) {
+        let users = self.steps.iter().filter_map(|step| match &step.change {
+            Change::AddAcl(acl) => acl.entry.principal.as_str().strip_prefix("User:"),
+            Change::Quota(quota) if step.change.action() != "delete" => {
+                quota.entity.user.as_ref()?.text()
+            }
+            _ => None,
+        });
+        typos::warn_of_users(client, &Vec::from_iter(BTreeSet::from_iter(users))).await;
         let mut others = Vec::from_iter(
             self.undeclared.iter().filter(|(part, _)| *part == Part::Topics).map(|(_, name)| name),
         );

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use kraft_client::{Client, LogDir, PartitionName};
-use kraft_output::{list, notice, visible};
+use kraft_output::{Failure, list, notice, visible};
 
 /// A broker that hangs is listed as alive until its session ends. It must not hold up each command for so long.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -18,12 +18,15 @@ pub struct Disks {
     pub silent: BTreeMap<i32, String>,
     /// Those of the silent brokers that have responded, but lack the API or want a permission.
     pub withheld: BTreeSet<i32>,
+    /// Those of the silent brokers that have not responded at all. They may be dead, although they still count as in sync.
+    pub(super) unresponsive: BTreeSet<i32>,
     sizes: BTreeMap<PartitionName, Vec<(i32, u64)>>,
 }
 
 impl Disks {
     pub async fn of(client: &Client, brokers: impl IntoIterator<Item = i32>) -> Disks {
-        let time = PATIENCE.min(client.options().total_timeout / 3);
+        let timeout = client.options().total_timeout;
+        let time = PATIENCE.clamp(timeout / 6, timeout / 3);
         Disks::within(time, client, brokers, None).await
     }
 
@@ -46,8 +49,11 @@ impl Disks {
             async |id| (id, tokio::time::timeout(time, client.log_dirs(id, partitions)).await);
         let mut disks = Disks::default();
         for (id, answer) in join_all(brokers.into_iter().map(ask)).await {
-            if matches!(&answer, Ok(Err(error)) if error.is_withheld()) {
-                disks.withheld.insert(id);
+            match &answer {
+                Ok(Ok(_)) => {}
+                Ok(Err(error)) if error.is_withheld() => _ = disks.withheld.insert(id),
+                Ok(Err(error)) if error.code().is_some() => {}
+                Ok(Err(_)) | Err(_) => _ = disks.unresponsive.insert(id),
             }
             let answer = answer.map_err(|_| format!("no response in {time:.0?}"));
             match answer.and_then(|it| it.map_err(|error| error.to_string())) {
@@ -61,6 +67,18 @@ impl Disks {
             }
         }
         disks
+    }
+
+    /// Fails if one of the brokers on which a change relies has not responded. `what` says what fails then.
+    pub(super) fn check_responsive<'a>(
+        &self,
+        mut needed: impl Iterator<Item = &'a i32>,
+        what: &str,
+    ) -> Result<(), Failure> {
+        let Some(id) = needed.find(|id| self.unresponsive.contains(id)) else { return Ok(()) };
+        Err(Failure::new(what)
+            .because(format!("this relies on broker {id}, which does not respond: {}", self.silent[id]))
+            .next("try again when it responds or is fenced ('kraft brokers list'); if it is only slow, raise --timeout-ms"))
     }
 
     pub fn warn_of_silent(&self) {

@@ -191,6 +191,7 @@ fn check_replicas(
         ),
         "start these brokers, or name all that are gone in one 'kraft brokers drain'",
     )?;
+    survey.disks.check_responsive(moving().flat_map(|step| &step.replicas), what)?;
     refuse(
         &|step, now| {
             now.is_stopped_by_a_copy()
@@ -203,7 +204,7 @@ fn check_replicas(
     refuse(
         &|step, now| step.replicas.len() < now.needed(),
         "these partitions would have fewer replicas than min.insync.replicas",
-        "lower it first: kraft topics alter TOPIC --set min.insync.replicas=N",
+        "lower it first: kraft topics alter TOPIC --set min.insync.replicas=N. With 'kraft apply', set it in the topic's config",
     )
 }
 

@@ -72,6 +72,9 @@ pub fn maintenance(survey: &Survey, broker: i32) -> Result<Plan, Failure> {
             .next("wait for the other replicas ('kraft wait'), or run 'kraft topics alter TOPIC --replication-factor N'"));
     }
     let partitions = Vec::from_iter(survey.partitions.values());
+    let shared = partitions.iter().filter(|partition| partition.isr.contains(&broker));
+    let others = shared.flat_map(|partition| &partition.isr).filter(|&&id| id != broker);
+    survey.disks.check_responsive(others, &what)?;
     let demote =
         |it: &mut Planner| it.demote(|partition, id| partitions[partition].isr.contains(&id.0));
     let (steps, ()) = planned(survey, (&[broker], Standing::Closed), demote);

@@ -7,7 +7,7 @@ use kraft_client::{Client, ClientError, Features};
 use kraft_model::metadata::{FORMAT_FEATURE, FeatureUpdate, FormatLevel};
 use serde::Serialize;
 
-use kraft_output::{Context, Failure, list};
+use kraft_output::{Context, Failure, list, notice};
 
 /// How long brokers may need to replay a change.
 const REPLAY: Duration = Duration::from_secs(5);
@@ -32,7 +32,18 @@ pub struct Change {
 }
 
 pub async fn describe(client: &Client) -> Result<Vec<Row>, Failure> {
-    Ok(rows(&client.features().await.doing(|| "cannot describe the features".to_owned())?))
+    let failed = || "cannot describe the features".to_owned();
+    let registered = client.describe_cluster().await.doing(failed)?.brokers;
+    let features = client.features().await.doing(failed)?;
+    let ids = registered.iter().map(|broker| broker.broker_id.0);
+    let missing = BTreeSet::from_iter(ids.filter(|id| !features.contains_key(id)));
+    if !missing.is_empty() {
+        notice(&format!(
+            "warning: the features of broker {} are unknown: fenced, or no response",
+            list(&missing)
+        ));
+    }
+    Ok(rows(&features))
 }
 
 fn rows(brokers: &BTreeMap<i32, Features>) -> Vec<Row> {

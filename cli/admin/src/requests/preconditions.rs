@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use futures_util::future::try_join_all;
-use kraft_client::{Client, ResourceKind, within};
+use kraft_client::{Client, ConfigEntry, ResourceKind, within};
 use kraft_model::ErrorCode;
 use kraft_model::access::Operation;
 use kraft_output::{Context, Failure, notice, visible};
@@ -95,24 +95,34 @@ pub async fn check_plan_permissions(
     try_join_all(checks).await.map(drop)
 }
 
-/// Fails if a broker shows `delete.topic.enable=false`, and warns if it does not show its settings.
+/// Fails if a broker shows `delete.topic.enable=false`, and warns if none shows its settings.
 pub async fn check_topic_deletion_enabled(client: &Client, what: &str) -> Result<(), Failure> {
+    /// The first one may hang, and not be fenced yet.
+    const ASKED_BROKERS: usize = 2;
     let brokers = client.unfenced_brokers().await.doing(|| format!("cannot {what}"))?;
-    let Some(id) = brokers.first().map(i32::to_string) else { return Ok(()) };
-    let asked = client.describe_configs(ResourceKind::Broker, &id);
-    let key = match within(client.options().total_timeout / 6, asked).await {
-        Ok(keys) => keys.into_iter().find(|key| key.name == "delete.topic.enable"),
-        Err(error) => {
-            notice(&visible(&format!(
-                "warning: delete.topic.enable of broker {id} is unknown, so a deletion may still be refused: {error}"
-            )));
-            None
-        }
+    let forbids = |key: &ConfigEntry| {
+        key.name == "delete.topic.enable"
+            && key.value.as_ref().is_some_and(|value| value.eq_ignore_ascii_case("false"))
     };
-    if key.and_then(|key| key.value).is_some_and(|value| value.eq_ignore_ascii_case("false")) {
-        return Err(Failure::new(format!("cannot {what}"))
-            .because(format!("broker {id} has delete.topic.enable=false"))
-            .next("an operator changes that in the configuration of brokers and controllers"));
+    let mut last_error = None;
+    for id in brokers.iter().take(ASKED_BROKERS).map(i32::to_string) {
+        let asked = client.describe_configs(ResourceKind::Broker, &id);
+        match within(client.options().total_timeout / 6, asked).await {
+            Ok(keys) if keys.iter().any(forbids) => {
+                return Err(Failure::new(format!("cannot {what}"))
+                    .because(format!("broker {id} has delete.topic.enable=false"))
+                    .next(
+                        "an operator changes that in the configuration of brokers and controllers",
+                    ));
+            }
+            Ok(_) => return Ok(()),
+            Err(error) => last_error = Some(error),
+        }
+    }
+    if let Some(error) = last_error {
+        notice(&visible(&format!(
+            "warning: delete.topic.enable is unknown, so a deletion may still be refused: {error}"
+        )));
     }
     Ok(())
 }
