@@ -12,13 +12,16 @@ use std::sync::Arc;
 use actix::{Addr, Recipient};
 use futures_util::future::BoxFuture;
 use kraft_base::mailbox::{post, post_or_drop, post_to};
+use kraft_base::registry::{RegistryAnswer, RegistryQuestion};
 use kraft_broker::shard::ReplicationRouter;
 use kraft_controller::client::{Answer, Answered, ControllerEvent, ControllerRequests};
 use kraft_controller::quorum::{DISCOVERY_ID, Input, Requester, asks_for_time};
-use kraft_model::NodeId;
 use kraft_model::metadata::Response;
 use kraft_model::raft::VoterChangeError;
-use kraft_peer::{LinkEvent, LinkHandler, LinkId, Links, Message};
+use kraft_model::{ErrorCode, NodeId};
+use kraft_peer::{
+    LinkEvent, LinkHandler, LinkId, Links, Message, TransactionAnswer, TransactionQuestion,
+};
 use tokio::sync::mpsc;
 use tracing::{debug, warn};
 
@@ -103,6 +106,12 @@ fn replicate(
                     // Without an answer the other broker asks again.
                     let _ = links.reply(link, Message::TransactionAnswer { id, answer });
                 });
+            } else if let TransactionQuestion::Registry(RegistryQuestion::Forward(_)) = question {
+                // A slow name server can delay the proof for seconds. A registry repeats a refused
+                // request, but would wait for a dropped one until its client's time is over.
+                let refusal = RegistryAnswer::Response(Err(ErrorCode::NotLeaderOrFollower.into()));
+                let answer = TransactionAnswer::Registry(refusal);
+                let _ = links.reply(link, Message::TransactionAnswer { id, answer });
             }
             return None;
         }

@@ -4,6 +4,7 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
+use kraft_model::metadata::FormatLevel;
 use kraft_tests::quorum::quorum;
 use kraft_tests::{Cluster, Layout, eventually, wire};
 use serde_json::Value;
@@ -16,6 +17,8 @@ const HELLO: u8 = 1;
 const READY: u8 = 3;
 const QUORUM: u8 = 16;
 const CONTROLLER: u8 = 17;
+const TRANSACTION: u8 = 30;
+const TRANSACTION_ANSWER: u8 = 31;
 
 /// The initial bytes of a CBOR item.
 fn head(major: u8, argument: u64) -> Vec<u8> {
@@ -28,6 +31,10 @@ fn number(value: u64) -> Vec<u8> {
 
 fn bytes(value: &[u8]) -> Vec<u8> {
     [head(2, value.len() as u64), value.to_vec()].concat()
+}
+
+fn text(value: &str) -> Vec<u8> {
+    [head(3, value.len() as u64), value.into()].concat()
 }
 
 fn list(items: &[Vec<u8>]) -> Vec<u8> {
@@ -73,7 +80,7 @@ fn link(address: SocketAddr, cluster: &str) -> TcpStream {
         no.clone(),
         no.clone(),
         bytes(&[8; 16]),
-        list(&[number(1), number(1)]),
+        list(&[number(1), number(FormatLevel::NEWEST.0 as u64)]),
         endpoint,
         no,
     ]);
@@ -81,13 +88,18 @@ fn link(address: SocketAddr, cluster: &str) -> TcpStream {
     stream.set_read_timeout(Some(Duration::from_secs(10))).expect("a timeout");
     let handshake = [&PREFACE[..], &frame(HELLO, &hello)].concat();
     stream.write_all(&handshake).expect("the node reads");
-    let mut length = [0; 4];
-    stream.read_exact(&mut length).expect("it says who it is");
-    let mut answer = vec![0; u32::from_be_bytes(length) as usize];
-    stream.read_exact(&mut answer).expect("it says who it is");
+    let answer = read_frame(&mut stream);
     assert_eq!(answer[1], HELLO, "{}", String::from_utf8_lossy(&answer));
     stream.write_all(&frame(READY, &none)).expect("the node reads");
     stream
+}
+
+fn read_frame(stream: &mut TcpStream) -> Vec<u8> {
+    let mut length = [0; 4];
+    stream.read_exact(&mut length).expect("the node sends a frame");
+    let mut frame = vec![0; u32::from_be_bytes(length) as usize];
+    stream.read_exact(&mut frame).expect("the node sends all of it");
+    frame
 }
 
 fn leads(cluster: &Cluster) -> (Value, Value) {
@@ -147,4 +159,19 @@ fn an_unknown_node_cannot_fence_a_broker() {
     });
     let address = cluster.node(2).address();
     assert_eq!(wire::create_topic(address, "after", 1, 1, &[]).expect("an answer"), 0);
+}
+
+/// A real broker is unknown too, as long as the name server withholds its address.
+#[test]
+fn a_forwarded_registry_request_of_an_unknown_node_is_refused_so_that_it_is_repeated() {
+    let cluster = Cluster::start(&Layout::split(1, 1).plaintext(NO_CERTIFICATE));
+    // Registry(Forward(ApiRequest { method, target }))
+    let question = variant(3, variant(0, fields(&[text("GET"), text("/subjects")])));
+    let mut link = link(cluster.node(2).address(), &cluster.cluster_id);
+    link.write_all(&frame(TRANSACTION, &list(&[number(1), question]))).expect("the node reads");
+    let answer = eventually("the broker answers", || {
+        Some(read_frame(&mut link)).filter(|frame| frame[1] == TRANSACTION_ANSWER)
+    });
+    // A refusal ends with `is_in_doubt: false`.
+    assert!(answer.ends_with(&[1, 0xf4]), "{answer:?}");
 }
