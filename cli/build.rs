@@ -29,12 +29,16 @@ fn checked_out() -> Option<String> {
     git(&["rev-parse", "HEAD"])
 }
 
-/// As a node does, it ends in its panic hook, after the report with the backtrace.
-const PROBE: &str = "fn main() {
+/// As a node does, this program ends in its panic hook, after the report.
+const PROBE: &str = concat!(
+    include_str!("src/panics.rs"),
+    "fn main() {
+    report_without_backtrace();
     let report = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| { report(panic); std::process::exit(0) }));
     std::thread::spawn(|| panic!()).join().unwrap()
-}";
+}"
+);
 
 /// Whether a program that is linked with this argument runs here.
 fn links_with(argument: &str, out: &Path) -> Option<bool> {
@@ -50,18 +54,20 @@ fn links_with(argument: &str, out: &Path) -> Option<bool> {
     Some(succeeds(&mut rustc) && succeeds(Command::new(program).env("RUST_BACKTRACE", "1")))
 }
 
+/// Gives the linker this argument if the probe runs with it, and says whether it does.
+fn add_if_it_works(argument: &str, out: &Path) -> bool {
+    let works = links_with(argument, out) == Some(true);
+    if works {
+        println!("cargo::rustc-link-arg-bins={argument}");
+    }
+    works
+}
+
 /// A release for this host, on Linux, becomes a fifth smaller. `cargo install --git` reads no `.cargo/config.toml`, and
 /// not every linker and C library has these options, so each one is tried.
-///
-/// A static program has its own options (`dist/build.sh`).
 fn shrink() -> Option<()> {
     let is_release = var("PROFILE").ok()? == "release" && var("DEBUG").ok()? == "false";
-    let is_static = var("CARGO_CFG_TARGET_FEATURE").is_ok_and(|all| all.contains("crt-static"));
-    if !is_release
-        || is_static
-        || var("CARGO_CFG_TARGET_OS").ok()? != "linux"
-        || var("TARGET") != var("HOST")
-    {
+    if !is_release || var("CARGO_CFG_TARGET_OS").ok()? != "linux" || var("TARGET") != var("HOST") {
         return None;
     }
     let out = PathBuf::from(var("OUT_DIR").ok()?);
@@ -69,20 +75,18 @@ fn shrink() -> Option<()> {
     // them, a failing unit test of this crate aborts `cargo test --release`.
     let script = out.join("no-unwind-tables.ld");
     fs::write(&script, "SECTIONS { /DISCARD/ : { *(.eh_frame) } } INSERT AFTER .text;\n").ok()?;
-    let arguments = [
-        // Crates have their own copies of generic functions.
-        "-Wl,--icf=all".to_owned(),
-        "-Wl,-z,pack-relative-relocs".to_owned(),
-        format!("-Wl,--no-eh-frame-hdr,-T,{}", script.display()),
-    ];
-    for argument in arguments.iter().filter(|it| links_with(it, &out) == Some(true)) {
-        println!("cargo::rustc-link-arg-bins={argument}");
+    if add_if_it_works(&format!("-Wl,--no-eh-frame-hdr,-T,{}", script.display()), &out) {
+        println!("cargo::rustc-cfg=without_unwind_tables");
     }
+    // Crates have their own copies of generic functions.
+    add_if_it_works("-Wl,--icf=all", &out);
+    add_if_it_works("-Wl,-z,pack-relative-relocs", &out);
     Some(())
 }
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
+    println!("cargo::rustc-check-cfg=cfg(without_unwind_tables)");
     let commit = if ARCHIVED.starts_with('$') { checked_out() } else { Some(ARCHIVED.to_owned()) };
     let commit = commit.as_deref().and_then(|commit| commit.get(..DIGITS));
     println!("cargo::rustc-env=BUILT_COMMIT={}", commit.unwrap_or("unknown"));

@@ -10,6 +10,7 @@
 mod args;
 mod log;
 mod node;
+mod panics;
 mod parent;
 mod ready;
 
@@ -17,6 +18,9 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
+    if cfg!(without_unwind_tables) {
+        panics::report_without_backtrace();
+    }
     let words: Vec<OsString> = std::env::args_os().collect();
     kraft_isolation::serve_if_asked(&words);
     match kraft_tools::run(&words).unwrap_or_else(|| args::parse(words).run()) {
