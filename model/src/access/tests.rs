@@ -80,3 +80,11 @@ fn acls_that_are_removed_leave_nothing_behind() {
     }
     assert_eq!(all, Acls::default());
 }
+
+#[test]
+fn an_address_is_stored_in_one_notation_and_a_name_in_none() {
+    assert_eq!(stored_host("0:0:0:0:0:0:0:1").as_deref(), Some("::1"));
+    assert_eq!(stored_host("::ffff:10.0.0.1").as_deref(), Some("10.0.0.1"));
+    assert_eq!(stored_host(ANY).as_deref(), Some(ANY));
+    assert_eq!([ANY, "localhost", "10.0.0.0/8"].map(stored_address), [None, None, None]);
+}

@@ -1,10 +1,9 @@
 //! The changes that make a cluster what a file declares.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
 
 use kraft_client::{AlterOp, Client, NewTopic};
-use kraft_model::access::{Acl, PatternType, ResourceType};
+use kraft_model::access::{Acl, PatternType, ResourceType, stored_address};
 use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, topic_key};
 use kraft_model::quota::{Entity, Name, QuotaChange};
 use kraft_output::{Context, Failure};
@@ -251,7 +250,8 @@ impl Difference {
             .await
             .doing(|| "cannot list the quotas".to_owned())?;
         for (key @ (entity, kind), rate) in wanted {
-            let ip = entity.ip.as_ref().map(|ip| Name::new(ip.text().map(shortest).as_deref()));
+            let address = entity.ip.as_ref().and_then(Name::text).and_then(stored_address);
+            let ip = address.map(Name::Exact).or_else(|| entity.ip.clone());
             let stored = (Entity { ip, ..entity.clone() }, *kind);
             let before = present.remove(key).or_else(|| present.remove(&stored));
             let before = before.map(|before| before.value.get());
@@ -290,8 +290,11 @@ impl Difference {
         for (acl, place) in wanted {
             let mut stored = acl.clone();
             // To Apache Kafka, two notations of one address are two hosts.
-            if shortest(&acl.entry.host) != acl.entry.host && is_kraft(client).await? {
-                stored.entry.host = shortest(&acl.entry.host);
+            if let Some(host) = stored_address(&acl.entry.host)
+                && host != acl.entry.host
+                && is_kraft(client).await?
+            {
+                stored.entry.host = host;
             }
             if present.remove(&stored).is_none() {
                 self.add(Change::AddAcl(acl.clone()), place, format!("ACL {acl}"));
@@ -320,9 +323,4 @@ fn needs_new_replicas(wanted: &Topic, present: &Topic) -> bool {
 /// A value as brokers describe it: `.5` is `0.5`.
 fn normal(key: &str, value: &str) -> String {
     topic_key(key).map_or(value.trim().to_owned(), |key| key.kind.normal(value))
-}
-
-/// Returns the notation in which kraft's brokers store an address: `0:0:0:0:0:0:0:1` is `::1`.
-fn shortest(host: &str) -> String {
-    host.parse().map_or(host.to_owned(), |address: IpAddr| address.to_canonical().to_string())
 }

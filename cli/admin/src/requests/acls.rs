@@ -1,10 +1,9 @@
 //! The ACLs of a cluster.
 
-use std::net::IpAddr;
-
 use kraft_client::Client;
 use kraft_model::access::{
     ANY, Acl, AclFilter, Operation, PatternFilter, PatternType, Permission, ResourceType,
+    stored_host,
 };
 use kraft_model::metadata::FORMAT_FEATURE;
 use serde::Serialize;
@@ -79,7 +78,7 @@ pub(crate) async fn check_host(client: &Client, acl: &Acl) -> Result<(), Failure
 }
 
 pub(crate) fn has_valid_host(Acl { entry, .. }: &Acl) -> bool {
-    entry.host == ANY || entry.host.parse::<IpAddr>().is_ok()
+    stored_host(&entry.host).is_some()
 }
 
 pub(crate) async fn is_kraft(client: &Client) -> Result<bool, Failure> {

@@ -1,11 +1,9 @@
 //! DescribeAcls, CreateAcls and DeleteAcls (KIP-140, KIP-290).
 
-use std::net::IpAddr;
-
 use kraft_model::ErrorCode;
 use kraft_model::access::{
-    ANY as ANY_HOST, Acl, AclFilter, Entry, Operation as Allowed, Pattern, PatternFilter,
-    PatternType, Permission, Principal, ResourceType,
+    Acl, AclFilter, Entry, Operation as Allowed, Pattern, PatternFilter, PatternType, Permission,
+    Principal, ResourceType, stored_host,
 };
 use kraft_model::metadata::Refusal;
 use proto_kafka::messages::create_acls_request::AclCreation;
@@ -52,14 +50,6 @@ fn message(refusal: &Refusal) -> Option<StrBytes> {
     Some(string(&refusal.message))
 }
 
-/// An address has many notations, and only one in ACLs. `None` if it is none.
-fn host(text: &str) -> Option<String> {
-    if text == ANY_HOST {
-        return Some(text.to_owned());
-    }
-    text.parse().ok().map(|address: IpAddr| address.to_canonical().to_string())
-}
-
 fn filter(request: &DescribeAclsRequest) -> Result<AclFilter, Refusal> {
     let pattern = match request.pattern_type_filter {
         ANY => PatternFilter::Any,
@@ -72,7 +62,10 @@ fn filter(request: &DescribeAclsRequest) -> Result<AclFilter, Refusal> {
         pattern,
         name: text(&request.resource_name_filter),
         principal: text(&request.principal_filter),
-        host: request.host_filter.as_deref().map(|it| host(it).unwrap_or_else(|| it.to_owned())),
+        host: request
+            .host_filter
+            .as_deref()
+            .map(|host| stored_host(host).unwrap_or_else(|| host.to_owned())),
         operation: wanted(request.operation, "operation", Allowed::from_code)?,
         permission: wanted(request.permission_type, "permission type", Permission::from_code)?,
     })
@@ -120,7 +113,7 @@ fn described(entry: &Entry) -> AclDescription {
 }
 
 fn acl(creation: &AclCreation) -> Result<Acl, Refusal> {
-    let host = host(&creation.host).ok_or_else(|| {
+    let host = stored_host(&creation.host).ok_or_else(|| {
         let host = &creation.host;
         invalid(format!("'{host}' is not an IP address; give one, or * for every host"))
     })?;

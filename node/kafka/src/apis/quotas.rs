@@ -1,8 +1,7 @@
 //! DescribeClientQuotas and AlterClientQuotas (KIP-546).
 
-use std::net::IpAddr;
-
 use kraft_model::ErrorCode;
+use kraft_model::access::stored_address;
 use kraft_model::metadata::Refusal;
 use kraft_model::quota::{
     Entity, EntityFilter, EntityType, Name, QuotaChange, QuotaKind, Rate, Rates,
@@ -148,10 +147,6 @@ fn change(entry: &asked::EntryData) -> Result<QuotaChange, Refusal> {
 
 /// A47: an address has several notations, and the metadata has one of them.
 fn address(text: &str) -> Result<Name, Refusal> {
-    match text.parse::<IpAddr>() {
-        Ok(address) => Ok(Name::Exact(address.to_canonical().to_string())),
-        Err(_) => {
-            Err(invalid(format!("'{text}' is not an IP address; host names are not resolved")))
-        }
-    }
+    let refusal = || invalid(format!("'{text}' is not an IP address; host names are not resolved"));
+    stored_address(text).map(Name::Exact).ok_or_else(refusal)
 }
