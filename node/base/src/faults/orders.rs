@@ -245,7 +245,8 @@ impl fmt::Display for Answer {
             .find(|it| it.0 == *error && FaultyApi::OF_REGISTRY.contains(api));
         let (api, error) =
             (api.name(), of_registry.map_or(error.name().to_owned(), |it| it.1.to_string()));
-        write!(f, "{api} of '{name}{partition}' is answered with {error}, {times} times")
+        let times = if *times == 1 { "once".to_owned() } else { format!("{times} times") };
+        write!(f, "{api} of '{name}{partition}' is answered with {error}, {times}")
     }
 }
 
@@ -274,5 +275,7 @@ mod tests {
             orders.describe(),
             ["produce of 'orders/0' is answered with NOT_LEADER_OR_FOLLOWER, 3 times"]
         );
+        let single = Answer { times: 1, ..orders.answers[0].clone() };
+        assert!(single.to_string().ends_with("NOT_LEADER_OR_FOLLOWER, once"));
     }
 }
