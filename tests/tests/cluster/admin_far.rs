@@ -10,6 +10,7 @@ use kraft_tests::local::Local;
 use serde_json::{Value, json};
 
 const API_VERSIONS: i16 = 18;
+const DESCRIBE_LOG_DIRS: i16 = 35;
 /// The key, and the first and last version, of some APIs that Azure Event Hubs has listed.
 const EVENT_HUBS: [[i16; 3]; 8] =
     [[1, 4, 6], [2, 0, 7], [3, 0, 5], [9, 0, 7], [10, 0, 1], [16, 0, 1], [18, 0, 1], [32, 0, 2]];
@@ -71,6 +72,8 @@ struct Relay {
     versions: Option<&'static [[i16; 3]]>,
     /// It advertises this port in place of its own.
     advertised: Option<u16>,
+    /// It closes the connection at the first request with this key.
+    breaks_at: Option<i16>,
     keys: Arc<Mutex<Vec<i16>>>,
 }
 
@@ -96,7 +99,13 @@ impl Relay {
         loop {
             let request = read_frame(&mut client)?;
             let key = i16::from_be_bytes([request[0], request[1]]);
-            self.keys.lock().expect("no thread panics").push(key);
+            let mut keys = self.keys.lock().expect("no thread panics");
+            let breaks = self.breaks_at == Some(key) && !keys.contains(&key);
+            keys.push(key);
+            drop(keys);
+            if breaks {
+                return Ok(());
+            }
             write_frame(&mut broker, &request)?;
             let mut response = read_frame(&mut broker)?;
             if let Some(versions) = self.versions.filter(|_| key == API_VERSIONS) {
@@ -331,6 +340,15 @@ fn a_fenced_broker_is_not_asked() {
 }
 
 #[test]
+fn one_broken_connection_does_not_make_a_broker_silent() {
+    let local = up("--combined 1 --topic t");
+    let relay = Relay { breaks_at: Some(DESCRIBE_LOG_DIRS), ..Relay::default() };
+    let text = said(&local, 0, &format!("partitions list t -b {}", relay.before(&local)));
+    assert!(!text.contains("warning") && !text.contains('?'), "{text}");
+    assert!(relay.keys.lock().expect("no thread panics").contains(&DESCRIBE_LOG_DIRS));
+}
+
+#[test]
 fn no_change_relies_on_a_broker_that_hangs_and_is_not_fenced_yet() {
     let local = up("--controllers 1 --brokers 3 --set broker.session.timeout.ms=600000 \
         --set replica.lag.time.max.ms=600000 --set delete.topic.enable=false");
@@ -340,7 +358,7 @@ fn no_change_relies_on_a_broker_that_hangs_and_is_not_fenced_yet() {
     let hangs = "broker 2, which does not respond";
     let refusals = [
         ("topics alter t -r 1", hangs),
-        ("partitions move t/0 --to 2", hangs),
+        ("partitions move t/0 --to 2 --dry-run", hangs),
         ("brokers maintenance 3 --dry-run", hangs),
         ("topics delete t --dry-run", "broker 3 has delete.topic.enable=false"),
     ];

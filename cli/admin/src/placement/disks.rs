@@ -4,12 +4,24 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use kraft_client::{Client, LogDir, PartitionName};
+use kraft_client::{Client, ClientError, LogDir, PartitionName};
 use kraft_output::{Failure, list, notice, visible};
 
 /// A broker that hangs is listed as alive until its session ends. It must not hold up each command for so long.
 const PATIENCE: Duration = Duration::from_secs(5);
 const GLANCE: Duration = Duration::from_secs(1);
+
+/// One broken connection does not show that a broker is down: a load balancer may have closed it. So it is asked once more.
+async fn log_dirs(
+    client: &Client,
+    broker: i32,
+    partitions: Option<&[PartitionName]>,
+) -> Result<Vec<LogDir>, ClientError> {
+    match client.log_dirs(broker, partitions).await {
+        Err(ClientError::Closed { .. }) => client.log_dirs(broker, partitions).await,
+        answer => answer,
+    }
+}
 
 #[derive(Debug, Default)]
 pub struct Disks {
@@ -46,7 +58,7 @@ impl Disks {
         partitions: Option<&[PartitionName]>,
     ) -> Disks {
         let ask =
-            async |id| (id, tokio::time::timeout(time, client.log_dirs(id, partitions)).await);
+            async |id| (id, tokio::time::timeout(time, log_dirs(client, id, partitions)).await);
         let mut disks = Disks::default();
         for (id, answer) in join_all(brokers.into_iter().map(ask)).await {
             match &answer {
