@@ -14,6 +14,10 @@ use kraft_output::{Context, Failure, line, visible};
 const PATIENCE_MS: u64 = 2_000;
 /// This word stands for the one under the cursor.
 const CURSOR: &str = "kraft.cursor";
+/// These arguments take a topic's name.
+const TOPIC_ARGUMENTS: [&str; 2] = ["topic", "topics"];
+/// In `partitions` and `transactions` these take TOPIC or TOPIC/PARTITION. Elsewhere they take numbers.
+const SELECTORS: [&str; 2] = ["partitions", "places"];
 
 /// The scripts for bash and zsh have this function, which first asks kraft for names. No shell evaluates a name.
 const FUNCTION: &str = "_kraft() {\n";
@@ -88,6 +92,7 @@ fn names_after(words: &[String], command: Command) -> Result<Vec<String>, Failur
     let Ok(all) = command.ignore_errors(true).try_get_matches_from(words) else {
         return Ok(Vec::new());
     };
+    let takes_selectors = matches!(all.subcommand_name(), Some("partitions" | "transactions"));
     let mut matches = &all;
     while let Some((_, inner)) = matches.subcommand() {
         matches = inner;
@@ -102,7 +107,8 @@ fn names_after(words: &[String], command: Command) -> Result<Vec<String>, Failur
     if is_at("cluster") {
         return Ok(Vec::from_iter(named_clusters::names()?));
     }
-    let wants_topics = ["topic", "topics"].into_iter().any(is_at);
+    let wants_topics = TOPIC_ARGUMENTS.into_iter().any(is_at)
+        || (takes_selectors && SELECTORS.into_iter().any(is_at));
     let wants_groups = ["group", "groups", "share"].into_iter().any(is_at);
     // Only the commands with a target have this flag.
     let has_target = matches.ids().any(|id| id == "yes");

@@ -253,6 +253,9 @@ fn bash_completes_names_and_runs_none() {
     };
     assert_eq!(offered("kraft topics -b $BROKER describe or"), "orders\n");
     assert_eq!(offered("kraft groups reset-offsets readers --topic o"), "orders\n");
+    assert_eq!(offered("kraft partitions list or"), "orders\n");
+    assert_eq!(offered("kraft transactions find-hanging or"), "orders\n");
+    assert!(!offered("kraft topics alter orders --partitions ").contains("orders"));
     assert_eq!(offered("kraft consume --group "), "\\$\\(\\>made\\)\n");
     assert_eq!(offered("kraft topics list --cluster "), "\\$\\(\\>made\\) prod\n");
     user.runs("! grep -F '>made' script && test ! -e made");
