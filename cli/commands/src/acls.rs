@@ -128,6 +128,14 @@ fn principal(user: &str) -> Principal {
     Principal::try_from(user.to_owned()).ok().filter(|_| has_type).unwrap_or(Principal::user(user))
 }
 
+/// Whether a user's name begins like the type of a principal, as `Role:ops` does. An ARN, a URL and a certificate's name do not.
+fn has_unknown_type(user: &str) -> bool {
+    let Some((kind, _)) = user.split_once(':') else { return false };
+    let is_like_type =
+        kind.starts_with(char::is_uppercase) && kind.chars().all(char::is_alphabetic);
+    is_like_type && principal(user).as_str() != user
+}
+
 fn typed_principal(text: &str) -> Result<Principal, String> {
     Principal::try_from(text.to_owned())
         .map_err(|_| "TYPE:NAME is expected, such as User:ann".to_owned())
@@ -143,6 +151,11 @@ pub fn run(args: &AclsArgs) -> Result<(), Failure> {
                 if let Some(written) = selection.user_as_principal().filter(|_| rows.is_empty()) {
                     let principal = Some(written.to_owned());
                     rows = acls::list(&client, &AclFilter { principal, ..filter }).await?;
+                    if !rows.is_empty() {
+                        notice(&visible(&format!(
+                            "warning: User:{written} has no such ACL, so these are those of {written}; 'acls remove' selects them with --principal"
+                        )));
+                    }
                 }
                 args.output.answer(&rows, |rows| text(rows, None))
             }
@@ -170,6 +183,12 @@ async fn add(
     let added = new.acls(permission);
     for doubt in BTreeSet::from_iter(added.iter().flat_map(acls::doubts)) {
         notice(&format!("warning: {doubt}"));
+    }
+    if has_unknown_type(&new.user) {
+        notice(&visible(&format!(
+            "warning: '{0}' counts as a user's name, so the principal is User:{0}; 'kraft apply' takes principals of any type",
+            new.user
+        )));
     }
     let what = format!(
         "add ACLs that {} something to {}",
@@ -324,6 +343,14 @@ impl New {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_name_that_begins_like_an_unknown_type_is_doubted() {
+        assert!(has_unknown_type("Role:ops"));
+        let meant =
+            ["ann", "User:ann", "Group:dev", "arn:aws:iam::1:user/ann", "CN=a:b", "spiffe://a"];
+        assert_eq!(meant.map(has_unknown_type), [false; 6]);
+    }
 
     #[test]
     fn acls_for_other_names_are_not_removed() {

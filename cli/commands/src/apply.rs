@@ -105,6 +105,7 @@ pub fn apply(args: &ApplyArgs) -> Result<(), Failure> {
             let _ = lines_of(&difference).iter().try_for_each(|text| line(&visible(text)));
         }
         difference.warn_of_typing_errors(&client, &wanted).await;
+        difference.doubts.iter().for_each(|doubt| notice(&format!("warning: {doubt}")));
         let mut made = Vec::new();
         let result = match steps.len() {
             0 => Ok(()),

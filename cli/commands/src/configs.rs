@@ -1,6 +1,7 @@
 //! `kraft configs`.
 
 use kraft_admin::requests::configs::{self, Altered, Config};
+use kraft_admin::requests::min_isr;
 use kraft_admin::requests::preconditions::check_controller;
 use kraft_admin::{block_on, config_value};
 use kraft_client::ResourceKind;
@@ -87,6 +88,9 @@ pub fn run(args: &ConfigsArgs) -> Result<(), Failure> {
                 let effect = Effect::destroys_if(configs::may_delete_records(&changes));
                 let what = format!("alter the configuration of '{name}'");
                 check_controller(&client, &what).await?;
+                if kind == ResourceKind::Topic {
+                    min_isr::warn_of_change(&client, name, &changes).await;
+                }
                 args.target.before_change(effect, &what, *dry_run)?;
                 let altered = configs::alter(&client, kind, name, &changes, *dry_run).await?;
                 args.output.answer(&altered, |altered| altered_text(altered, *dry_run))

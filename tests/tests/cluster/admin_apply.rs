@@ -289,7 +289,10 @@ fn addresses_settle_and_what_brokers_cannot_validate_is_foreseen() {
     );
     ends(&local, 0, "apply k.yaml");
     ends(&local, 0, "apply k.yaml --check --delete acls,quotas");
-    assert!(ends(&local, 0, "acls list --user Role:ops").contains("Role:ops"));
+    let said = ends(&local, 0, "acls list --user Role:ops");
+    assert!(said.contains("ALLOW") && said.contains("these are those of Role:ops"), "{said}");
+    let said = ends(&local, 0, "acls allow Role:ops read --topic orders --dry-run");
+    assert!(said.contains("the principal is User:Role:ops"), "{said}");
     let said = ends(&local, 0, "acls remove --user Role:ops --whole-cluster");
     assert!(said.contains("no ACL matches") && said.contains("--principal"), "{said}");
     ends(&local, 2, "acls remove --principal ops");

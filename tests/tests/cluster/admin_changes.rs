@@ -56,6 +56,41 @@ fn users_are_removed_all_or_none_and_an_odd_name_gets_a_warning() {
 }
 
 #[test]
+fn each_command_warns_of_a_minimum_that_the_replicas_cannot_reach() {
+    let local = up();
+    ask(&local, "topics create old -r 1");
+    for (minimum, expected) in [(1, 0), (2, 1)] {
+        let setting = format!("min.insync.replicas={minimum}");
+        let config = format!("config: {{min.insync.replicas: {minimum}}}");
+        write(
+            &local,
+            "new.yaml",
+            format!("topics: [{{name: new, replication_factor: 1, {config}}}]"),
+        );
+        write(&local, "old.yaml", format!("topics: [{{name: old, {config}}}]"));
+        for line in [
+            &format!("topics create new -r 1 -c {setting}"),
+            &format!("topics alter old --set {setting}"),
+            &format!("configs alter topic old --set {setting}"),
+            "apply new.yaml",
+            "apply old.yaml",
+        ] {
+            let said = warnings(&local, &format!("{line} --dry-run"));
+            assert_eq!(
+                said.matches("has 1 replica, so min.insync").count(),
+                expected,
+                "{line}: {said}"
+            );
+        }
+    }
+}
+
+#[test]
+fn nobody_is_advised_to_create_a_topic_in_order_to_delete_it() {
+    both_runs_refuse(&up(), "topics delete missing", "or pass --if-exists");
+}
+
+#[test]
 fn no_schema_is_registered_if_one_would_be_refused() {
     let local = up();
     let kind =

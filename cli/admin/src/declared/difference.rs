@@ -13,6 +13,7 @@ use super::declaration::{Declaration, Part, Topic, is_internal, is_of_a_move};
 use super::moves::NewFactor;
 use super::observe;
 use crate::requests::acls::is_kraft;
+use crate::requests::min_isr;
 use crate::typos;
 
 pub struct Difference {
@@ -22,6 +23,8 @@ pub struct Difference {
     pub undeclared: Vec<(Part, String)>,
     /// Of these parts, what only the cluster has is deleted.
     deleted: Vec<Part>,
+    /// These say why a changed topic is probably not what the file's author means.
+    pub doubts: Vec<String>,
 }
 
 impl Difference {
@@ -46,8 +49,12 @@ impl Difference {
                 .next(format!("if there are to be none, write '{key}: []'")));
             }
         }
-        let mut difference =
-            Difference { steps: Vec::new(), undeclared: Vec::new(), deleted: deleted.to_vec() };
+        let mut difference = Difference {
+            steps: Vec::new(),
+            undeclared: Vec::new(),
+            deleted: deleted.to_vec(),
+            doubts: Vec::new(),
+        };
         if let Some(topics) = &wanted.topics {
             difference.compare_topics(client, topics).await?;
         }
@@ -122,6 +129,9 @@ impl Difference {
             match present.get(name) {
                 Some(found) => self.compare_topic(name, topic, found),
                 None => self.create(name, topic),
+            }
+            if self.steps.len() > first_step {
+                self.doubts.extend(doubt_of_minimum(name, topic, present.get(name)));
             }
             for step in &mut self.steps[first_step..] {
                 step.settings.extend(
@@ -318,6 +328,15 @@ fn needs_new_replicas(wanted: &Topic, present: &Topic) -> bool {
         .and_then(|config| config.get(MIN_INSYNC_REPLICAS)?.value.trim().parse().ok());
     let fewest = present.fewer_replicas.or(present.replication_factor);
     fewest < minimum && minimum <= wanted.replication_factor
+}
+
+/// Returns a warning if the file's `min.insync.replicas` is above the replicas that the topic will have.
+fn doubt_of_minimum(name: &str, wanted: &Topic, present: Option<&Topic>) -> Option<String> {
+    let minimum = wanted.config.as_ref()?.get(MIN_INSYNC_REPLICAS)?;
+    let fewest = present.and_then(|topic| topic.fewer_replicas.or(topic.replication_factor));
+    let replicas = usize::try_from(wanted.replication_factor.or(fewest)?).ok()?;
+    let doubt = min_isr::doubt(name, &minimum.value, replicas)?;
+    Some(format!("{}: {doubt}", minimum.place))
 }
 
 /// A value as brokers describe it: `.5` is `0.5`.

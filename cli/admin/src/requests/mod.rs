@@ -13,6 +13,7 @@ pub mod groups;
 pub mod hanging;
 pub mod lag;
 pub mod majority;
+pub mod min_isr;
 pub mod preconditions;
 pub mod quorum;
 pub mod quotas;

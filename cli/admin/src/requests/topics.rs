@@ -354,12 +354,19 @@ pub async fn warn_of_differences(client: &Client, wanted: &NewTopic) {
 pub async fn delete(client: &Client, topic: &str, if_exists: bool) -> Result<Done, Failure> {
     let done = match client.delete_topic(topic).await {
         Err(error) if if_exists && is_unknown_topic(&error) => "absent",
-        result => {
-            result.doing(|| format!("cannot delete topic '{topic}'"))?;
-            "deleted"
-        }
+        Err(error) => return Err(failed_deletion(topic, &error)),
+        Ok(_) => "deleted",
     };
     Ok(Done { topic: topic.to_owned(), done })
+}
+
+/// The usual advice for a missing topic is to create it, which does not help here.
+pub fn failed_deletion(topic: &str, error: &ClientError) -> Failure {
+    let failure = Failure::of_client(format!("cannot delete topic '{topic}'"), error);
+    match is_unknown_topic(error) {
+        true => failure.next("list the topics with 'kraft topics list', or pass --if-exists"),
+        false => failure,
+    }
 }
 
 /// A topic's id in the form that Kafka prints.

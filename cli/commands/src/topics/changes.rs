@@ -3,9 +3,9 @@
 use futures_util::future::join_all;
 use kraft_admin::declared::is_internal;
 use kraft_admin::placement::{Survey, plans};
-use kraft_admin::requests::configs;
 use kraft_admin::requests::preconditions::{check_controller, check_topic_deletion_enabled};
 use kraft_admin::requests::topics::{self, Done, NewNames};
+use kraft_admin::requests::{configs, min_isr};
 use kraft_admin::{config_value, typos};
 use kraft_client::{Client, NewTopic, ResourceKind, is_unknown_topic};
 use kraft_local::target::{Effect, Target};
@@ -96,8 +96,12 @@ impl CreateArgs {
                 configs: self.config.clone(),
             };
             let done = topics::create(client, &wanted, self.if_not_exists, dry_run).await?;
-            if done.done == topics::EXISTS && dry_run == self.dry_run {
-                topics::warn_of_differences(client, &wanted).await;
+            // Several names are checked before they are created, and get their warnings once.
+            if dry_run == self.dry_run {
+                match done.done {
+                    topics::EXISTS => topics::warn_of_differences(client, &wanted).await,
+                    _ => min_isr::warn_of_new(&wanted),
+                }
             }
             Ok(done)
         };
@@ -125,9 +129,8 @@ impl DeleteArgs {
             }
             let done = match topics::validate_deletion(client, name).await {
                 Err(error) if self.if_exists && is_unknown_topic(&error) => "absent",
-                result => result
-                    .map(|()| "could be deleted")
-                    .doing(|| format!("cannot delete topic '{name}'"))?,
+                Err(error) => return Err(topics::failed_deletion(name, &error)),
+                Ok(()) => "could be deleted",
             };
             Ok(Done { topic: name.to_owned(), done })
         };
@@ -214,6 +217,7 @@ impl AlterArgs {
         check_controller(client, &what).await?;
         let mut done =
             topics::validate_alteration(client, topic, self.partitions, &changes).await?;
+        min_isr::warn_of_change(client, topic, &changes).await;
         let effect =
             Effect::destroys_if(self.partitions.is_some() || configs::may_delete_records(&changes));
         target.before_change(effect, &what, dry_run)?;
