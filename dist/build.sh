@@ -58,15 +58,12 @@ has_glibc() { printf 'glibc %s\n%s\n' "$1" "$(getconf GNU_LIBC_VERSION)" | sort 
 for_linux() {
   has_glibc 2.34 || fail "a static program with this glibc would load its host's modules for names: build with glibc 2.34 or later"
   # Without the kernel's own random numbers as the only source, a static program needs /dev/random. A panic ends the process,
-  # so that nothing reads unwind tables.
+  # so that nothing reads unwind tables. The compiler still writes some, which cli/build.rs lets the linker drop.
   local flags='-C target-feature=+crt-static -C force-unwind-tables=no --cfg getrandom_backend="linux_getrandom"'
   if [ "$target" != "$host" ]; then
     local gcc=$machine-linux-gnu-gcc
     command -v "$gcc" > /dev/null || fail "$gcc is missing: on Debian, install gcc-${machine/_/-}-linux-gnu"
     flags+=" -C linker=$gcc"
-  # Since this version, static programs unpack such relocations, which need 0.6 MB less.
-  elif has_glibc 2.36; then
-    flags+=' -C link-arg=-Wl,-z,pack-relative-relocs'
   fi
   if [ "$target" = "$host" ] && [ "${KRAFT_PGO:-1}" != 0 ]; then
     flags+=" $(RUSTFLAGS=$flags dist/pgo/profile.sh "$target")"

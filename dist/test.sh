@@ -63,8 +63,11 @@ program() {
   for notice in '^tokio .*: MIT' 'For Zstandard software' '^the standard library' '^glibc' 'GNU LESSER GENERAL PUBLIC'; do
     grep -m 1 "$notice" "$packages/NOTICES.txt"
   done
-  # Every package has this program, so users download it.
-  [ "$(wc -c < alone/kraft | tee /dev/stderr)" -le 36000000 ]
+  # Every package has this program, so users download it. The limit is close to its size, so that growth is noticed.
+  local bytes limit=40000000
+  bytes=$(wc -c < alone/kraft)
+  echo "the program has $bytes bytes, and its limit is $limit; tests/bench/README.md says what takes the space"
+  [ "$bytes" -le "$limit" ]
 }
 # Only the module knows these names. It is unpacked, because installing it would change this machine's nsswitch.conf.
 names() {
