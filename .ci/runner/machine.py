@@ -18,6 +18,8 @@ NEEDS = {
     "redis-server": "type redis-server",
     "docker and docker-compose": "type docker docker-compose",
     "podman": "type podman",
+    # tests/containers/containers.conf chooses runc, and Debian's podman brings crun.
+    "podman and runc": "type podman runc",
     "micromamba": "type micromamba",
 }
 
