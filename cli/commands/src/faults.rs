@@ -203,6 +203,11 @@ async fn check_topic(
     partition: Option<i32>,
 ) -> Result<(), Failure> {
     let failed = || format!("cannot {verb} requests for '{name}'");
+    if name == "*" {
+        return Err(Failure::new(failed())
+            .because("'*' stands for no topic")
+            .next("run the command once for each topic"));
+    }
     let known = client.existing_topic(name).await.doing(failed)?.partitions;
     match partition.filter(|index| known.iter().all(|it| it.index != *index)) {
         Some(index) => Err(Failure::new(failed()).because(format!(

@@ -127,12 +127,13 @@ impl FromStr for FaultyApi {
     type Err = String;
 
     fn from_str(name: &str) -> Result<FaultyApi, String> {
-        let found = FaultyApi::ALL
+        let all = FaultyApi::ALL
             .into_iter()
             .chain(FaultyApi::OF_SHARE_GROUPS)
-            .chain(FaultyApi::OF_REGISTRY)
-            .find(|api| api.name() == name);
-        found.ok_or_else(|| format!("'{name}' cannot answer with an ordered error"))
+            .chain(FaultyApi::OF_REGISTRY);
+        all.clone().find(|api| api.name() == name).ok_or_else(|| {
+            format!("expected one of {}", Vec::from_iter(all.map(FaultyApi::name)).join(", "))
+        })
     }
 }
 
@@ -275,6 +276,8 @@ mod tests {
             orders.describe(),
             ["produce of 'orders/0' is answered with NOT_LEADER_OR_FOLLOWER, 3 times"]
         );
+        let unknown = "prodce".parse::<FaultyApi>().expect_err("it is a typing error");
+        assert!(unknown.starts_with("expected one of produce, fetch, "), "{unknown}");
         let single = Answer { times: 1, ..orders.answers[0].clone() };
         assert!(single.to_string().ends_with("NOT_LEADER_OR_FOLLOWER, once"));
     }
