@@ -5,7 +5,7 @@ use kraft_admin::health::{Controllers, Health, health};
 use kraft_admin::requests::watching::Watching;
 use kraft_local::cluster::Cluster;
 use kraft_local::target::Target;
-use kraft_output::{Failure, OutputArgs, counted, or_dash, size, visible};
+use kraft_output::{Failure, OutputArgs, cluster_reminder, counted, or_dash, size, visible};
 
 /// Show what is wrong with a cluster, and the command that mends it
 ///
@@ -66,5 +66,7 @@ fn text(health: &Health) -> String {
                 .map(|it| format!("{title}: {}\n  next: {}\n", visible(&it.what), it.next)),
         );
     }
+    let mut findings = health.problems.iter().chain(&health.hints);
+    text.extend(findings.find_map(|finding| cluster_reminder(&finding.next)));
     text
 }

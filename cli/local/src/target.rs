@@ -4,8 +4,8 @@
 
 mod address;
 mod dir;
+mod variables;
 
-use std::env;
 use std::path::PathBuf;
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -16,24 +16,17 @@ pub use kraft_admin::protection::Effect;
 use kraft_admin::protection::{self, Level};
 use kraft_admin::registry::Registry;
 use kraft_client::{Client, ClientOptions, Delays};
-use kraft_output::{Failure, notice, report_delay, visible};
+use kraft_output::{Failure, note_chosen_cluster, notice, report_delay, visible};
 
 pub use self::address::{addresses, broker_address, host_and_port};
 pub use self::dir::Dir;
+use self::variables::variable;
+pub use self::variables::{
+    BOOTSTRAP_VARIABLES, NAME_VARIABLE, REMOTE_VARIABLES, SERVER_VARIABLE, warn_of_remote_variable,
+};
 use crate::cluster::{Cluster, is_cluster};
 use crate::named_clusters::{Profile, comparable, protect_addresses};
-
-pub const SERVER_VARIABLE: &str = "KRAFT_BOOTSTRAP_SERVER";
-pub const NAME_VARIABLE: &str = "KRAFT_CLUSTER";
-/// The variables that lead commands to another cluster than the one in `--dir`.
-pub const REMOTE_VARIABLES: [&str; 2] = [SERVER_VARIABLE, NAME_VARIABLE];
-/// The names under which frameworks look for the address of their Kafka.
-pub const BOOTSTRAP_VARIABLES: [&str; 4] = [
-    "KAFKA_BOOTSTRAP_SERVERS",
-    "SPRING_KAFKA_BOOTSTRAP_SERVERS",
-    "BOOTSTRAP_SERVERS",
-    "KAFKA_BROKERS",
-];
+use crate::quoting::quoted_path;
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 /// A broker that refuses connections for so long is probably not there.
@@ -140,6 +133,7 @@ impl Target {
         let settings = self.read_settings()?;
         if self.of_tool.is_none() {
             keys::warn_of_ignored(&settings.properties);
+            self.choosing_options().into_iter().for_each(note_chosen_cluster);
         }
         if self.yes {
             protection::consent();
@@ -158,6 +152,21 @@ impl Target {
             _ => {}
         }
         Ok(self.settings.get_or_init(|| settings))
+    }
+
+    /// Returns the options that have chosen a remote cluster. The values of `-X` are left out, because they may be secrets.
+    fn choosing_options(&self) -> Option<String> {
+        let brokers = self.bootstrap_server.join(",");
+        let mut options = Vec::new();
+        options.extend(self.cluster.as_ref().map(|name| format!("--cluster {name}")));
+        options.extend((!brokers.is_empty()).then(|| format!("-b {brokers}")));
+        options.extend(
+            self.command_config
+                .as_deref()
+                .map(|file| format!("--command-config {}", quoted_path(file))),
+        );
+        options.extend((!self.command_property.is_empty()).then(|| "-X ...".to_owned()));
+        (!options.is_empty()).then(|| options.join(" "))
     }
 
     /// The file overrides the profile, and `-X` overrides both. None of them lowers the protection of another.
@@ -375,20 +384,5 @@ impl Target {
         let Settings { properties, source, .. } = self.settings()?;
         with_javas_tls(properties, prefix)
             .map_err(|why| Failure::usage(format!("cannot use {source}")).because(why))
-    }
-}
-
-fn variable(name: &str) -> Option<String> {
-    env::var(name).ok().filter(|value| !value.trim().is_empty())
-}
-
-/// A command that starts or shows a local cluster warns if a variable leads other commands past it.
-pub fn warn_of_remote_variable() {
-    if let Some((name, value)) =
-        REMOTE_VARIABLES.iter().find_map(|name| Some((name, variable(name)?)))
-    {
-        notice(&visible(&format!(
-            "warning: {name} is set, so commands such as 'kraft topics' go to '{value}'; for the local cluster, unset it or pass --dir"
-        )));
     }
 }

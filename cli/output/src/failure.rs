@@ -4,6 +4,7 @@ use std::fmt;
 use std::io;
 use std::process::ExitCode;
 
+use crate::chosen::cluster_reminder;
 use crate::visible::visible;
 
 /// Exit codes: 0 done, 1 it failed, 2 wrong usage, 3 a check found a violation.
@@ -95,6 +96,9 @@ impl Failure {
                 // Standard error may be closed as well.
                 for line in self.to_string().lines() {
                     let _ = writeln!(io::stderr(), "{}", visible(&shortened(line)));
+                }
+                if let Some(reminder) = report.next.as_deref().and_then(cluster_reminder) {
+                    let _ = writeln!(io::stderr(), "  {reminder}");
                 }
                 ExitCode::from(report.code)
             }

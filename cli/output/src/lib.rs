@@ -7,12 +7,14 @@
 #![warn(unreachable_pub)]
 
 mod advice;
+mod chosen;
 mod delay;
 mod failure;
 mod printing;
 mod visible;
 
 pub use advice::{advice, for_topic};
+pub use chosen::{cluster_reminder, note_chosen_cluster};
 pub use delay::report_delay;
 pub use failure::{Context, Failure, Report};
 pub use kraft_text::{counted, duration, grouped, size};

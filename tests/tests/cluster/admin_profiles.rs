@@ -262,6 +262,20 @@ fn bash_completes_names_and_runs_none() {
 }
 
 #[test]
+fn advice_reminds_of_the_options_that_have_chosen_the_cluster() {
+    let (_cluster, user) = production("");
+    let reminder = "note: commands for this cluster need ";
+    user.fails(
+        "kraft topics describe missing --cluster prod",
+        &format!("{reminder}--cluster prod\n"),
+    );
+    let said = user.fails("kraft topics describe missing -b $BROKER -X client.id=secret", reminder);
+    assert!(said.contains("need -b 127.0.0.1:") && said.ends_with(" -X ...\n"), "{said}");
+    // The variable still holds for the next command.
+    assert!(!user.fails("kraft topics describe missing", "kraft topics list").contains(reminder));
+}
+
+#[test]
 fn a_mistaken_address_does_not_lead_to_the_cluster_of_the_variable() {
     let (_cluster, user) = production("");
     for option in ["brokers=127.0.0.1:1", "BOOTSTRAP_SERVER=127.0.0.1:1", "bootstrap.servers="] {
