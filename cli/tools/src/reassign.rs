@@ -168,7 +168,7 @@ impl Args {
         if let Ok(rate) = u64::try_from(self.throttle) {
             let (mut throttle, steps) = (Throttle::default(), all_moves(survey, &targets));
             throttle.set_replicas(client, &steps).await?;
-            throttle.set_rate(client, &steps, rate).await?;
+            throttle.set_rate(client, &steps, rate, &BTreeSet::new()).await?;
             text += "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.\n";
             text += &format!("The inter-broker throttle limit was set to {rate} B/s\n");
         }

@@ -15,18 +15,18 @@ const DESCRIBE_LOG_DIRS: i16 = 35;
 const EVENT_HUBS: [[i16; 3]; 8] =
     [[1, 4, 6], [2, 0, 7], [3, 0, 5], [9, 0, 7], [10, 0, 1], [16, 0, 1], [18, 0, 1], [32, 0, 2]];
 
-fn words(line: &str) -> Vec<&str> {
+pub(crate) fn words(line: &str) -> Vec<&str> {
     line.split(' ').collect()
 }
 
-fn up(shape: &str) -> Local {
+pub(crate) fn up(shape: &str) -> Local {
     let shape = format!("{shape} --set offsets.topic.num.partitions=3");
     Local::plaintext(&words(&shape), "a relay reads the requests")
 }
 
 /// Returns all that a command prints, which must end with `code`.
 #[track_caller]
-fn said(local: &Local, code: i32, line: &str) -> String {
+pub(crate) fn said(local: &Local, code: i32, line: &str) -> String {
     let output = local.output(&words(line));
     let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     assert_eq!(output.status.code(), Some(code), "{line}: {text}");
@@ -34,7 +34,7 @@ fn said(local: &Local, code: i32, line: &str) -> String {
 }
 
 #[track_caller]
-fn says(local: &Local, code: i32, line: &str, expected: &[&str]) {
+pub(crate) fn says(local: &Local, code: i32, line: &str, expected: &[&str]) {
     let text = said(local, code, line);
     assert!(expected.iter().all(|part| text.contains(part)), "{line}: {text}");
 }
@@ -45,7 +45,7 @@ fn lags(local: &Local, line: &str) -> Value {
     groups.map(|group| (group["group"].as_str().expect("a name"), group["lag"].clone())).collect()
 }
 
-struct Running(Child);
+pub(crate) struct Running(pub(crate) Child);
 
 impl Running {
     fn start(local: &Local, line: &str) -> Running {
@@ -346,29 +346,4 @@ fn one_broken_connection_does_not_make_a_broker_silent() {
     let text = said(&local, 0, &format!("partitions list t -b {}", relay.before(&local)));
     assert!(!text.contains("warning") && !text.contains('?'), "{text}");
     assert!(relay.keys.lock().expect("no thread panics").contains(&DESCRIBE_LOG_DIRS));
-}
-
-#[test]
-fn no_change_relies_on_a_broker_that_hangs_and_is_not_fenced_yet() {
-    let local = up("--controllers 1 --brokers 3 --set broker.session.timeout.ms=600000 \
-        --set replica.lag.time.max.ms=600000 --set delete.topic.enable=false");
-    said(&local, 0, "topics create t -p 3 -r 3 -c min.insync.replicas=1");
-    said(&local, 0, "wait");
-    said(&local, 0, "pause 2");
-    let hangs = "broker 2, which does not respond";
-    let refusals = [
-        ("topics alter t -r 1", hangs),
-        ("partitions move t/0 --to 2 --dry-run", hangs),
-        ("brokers maintenance 3 --dry-run", hangs),
-        ("topics delete t --dry-run", "broker 3 has delete.topic.enable=false"),
-    ];
-    std::thread::scope(|scope| {
-        for (line, cause) in refusals {
-            let local = &local;
-            scope.spawn(move || says(local, 1, line, &[cause]));
-        }
-    });
-    // A plan that does without this broker is accepted.
-    said(&local, 0, "partitions move t/0 --to 3,4 --dry-run");
-    said(&local, 0, "resume 2");
 }

@@ -4,6 +4,7 @@
 mod admin_apply;
 mod admin_changes;
 mod admin_far;
+mod admin_hung;
 mod admin_profiles;
 mod bad_input;
 mod clients;

@@ -108,7 +108,7 @@ struct Run<'a> {
 impl<'a> Run<'a> {
     async fn waves(
         &mut self,
-        Plan { partitions: steps, lowered, .. }: &'a Plan,
+        Plan { partitions: steps, lowered, unresponsive, .. }: &'a Plan,
         rate: Option<u64>,
     ) -> Result<(), Failure> {
         for (topic, count) in lowered {
@@ -120,7 +120,7 @@ impl<'a> Run<'a> {
         }
         let failed = || "cannot set the throttle".to_owned();
         if let Some(rate) = rate {
-            self.throttle.set_rate(self.client, steps, rate).await.doing(failed)?;
+            self.throttle.set_rate(self.client, steps, rate, unresponsive).await.doing(failed)?;
         }
         for wave in steps.chunks(WAVE) {
             if rate.is_some() {

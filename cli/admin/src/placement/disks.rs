@@ -11,6 +11,12 @@ use kraft_output::{Failure, list, notice, visible};
 const PATIENCE: Duration = Duration::from_secs(5);
 const GLANCE: Duration = Duration::from_secs(1);
 
+/// Returns the time for which a command waits for a broker without which it can go on.
+pub(super) fn patience(client: &Client) -> Duration {
+    let timeout = client.options().total_timeout;
+    PATIENCE.clamp(timeout / 6, timeout / 3)
+}
+
 /// One broken connection does not show that a broker is down: a load balancer may have closed it. So it is asked once more.
 async fn log_dirs(
     client: &Client,
@@ -37,9 +43,7 @@ pub struct Disks {
 
 impl Disks {
     pub async fn of(client: &Client, brokers: impl IntoIterator<Item = i32>) -> Disks {
-        let timeout = client.options().total_timeout;
-        let time = PATIENCE.clamp(timeout / 6, timeout / 3);
-        Disks::within(time, client, brokers, None).await
+        Disks::within(patience(client), client, brokers, None).await
     }
 
     /// For sizes that are only shown: those of these partitions, which are sorted, or of all.

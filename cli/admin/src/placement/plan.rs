@@ -19,6 +19,9 @@ pub struct Plan {
     /// By topic: its `min.insync.replicas` during the moves.
     #[serde(skip)]
     pub lowered: BTreeMap<String, usize>,
+    /// These brokers count as running, but have not responded. The plan can only take replicas from them.
+    #[serde(skip)]
+    pub(super) unresponsive: BTreeSet<i32>,
 }
 
 #[derive(Debug, Serialize)]
@@ -104,6 +107,7 @@ impl Plan {
         Ok(Plan {
             version: 1,
             lowered,
+            unresponsive: survey.disks.unresponsive.clone(),
             brokers: brokers.collect(),
             copied_bytes: received.values().sum(),
             partitions: steps,

@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kraft_client::{AlterOp, Client, ClientError, ResourceKind, is_unknown_topic};
-
+use futures_util::future::join_all;
+use kraft_client::{AlterOp, Client, ClientError, ResourceKind, is_unknown_topic, within};
 use kraft_model::metadata::config::MIN_INSYNC_REPLICAS;
+use kraft_output::{notice, visible};
 
+use super::disks::patience;
 use super::plan::Step;
 
 /// For the side that sends, and for the side that receives.
@@ -19,17 +21,23 @@ const REPLICAS: [&str; 2] =
 pub struct Throttle(Vec<(ResourceKind, String, Vec<AlterOp>)>);
 
 impl Throttle {
-    /// In bytes a second, for each broker that runs.
+    /// Sets the rate, in bytes a second, at each broker that runs. If an `unresponsive` one wakes up and sends, the rate of
+    /// its receivers still limits it.
     pub async fn set_rate(
         &mut self,
         client: &Client,
         steps: &[Step],
         rate: u64,
+        unresponsive: &BTreeSet<i32>,
     ) -> Result<(), ClientError> {
         let copying = steps.iter().filter(|it| it.added().next().is_some());
         let involved: BTreeSet<_> =
             copying.flat_map(|it| it.from.iter().chain(&it.replicas)).collect();
         for id in client.unfenced_brokers().await?.iter().filter(|id| involved.contains(id)) {
+            if unresponsive.contains(id) {
+                notice(&format!("warning: broker {id} does not respond, so it gets no throttle"));
+                continue;
+            }
             self.set(
                 client,
                 ResourceKind::Broker,
@@ -111,16 +119,38 @@ impl Throttle {
             .await
     }
 
-    /// A broker that is down keeps its rate, which has no effect without the keys of a topic.
+    /// A broker that is down or hangs keeps its rate, which has no effect without the keys of a topic.
     pub async fn undo(self, client: &Client) -> Result<(), ClientError> {
         let alive: Vec<_> = client.unfenced_brokers().await?.iter().map(i32::to_string).collect();
-        for (kind, name, changes) in self.0.into_iter().rev() {
-            if kind == ResourceKind::Topic || alive.contains(&name) {
-                unless_deleted(client.alter_configs(kind, &name, &changes, false).await)?;
+        let mut rates = Vec::new();
+        for (kind, name, changes) in self.0.iter().rev() {
+            if *kind == ResourceKind::Topic {
+                unless_deleted(client.alter_configs(*kind, name, changes, false).await)?;
+            } else if alive.contains(name) {
+                rates.push(restore_rate(client, name, changes));
             }
         }
-        Ok(())
+        join_all(rates).await.into_iter().collect()
     }
+}
+
+/// Only a broker's refusal is an error. Nothing finds its rate again once the topics have lost their keys, so each failure
+/// gets the command that restores it.
+async fn restore_rate(
+    client: &Client,
+    broker: &str,
+    changes: &[AlterOp],
+) -> Result<(), ClientError> {
+    let restoring = client.alter_configs(ResourceKind::Broker, broker, changes, false);
+    let Err(error) = within(patience(client), restoring).await else { return Ok(()) };
+    let options = String::from_iter(changes.iter().map(|change| match change {
+        AlterOp::Set(key, value) => format!(" --set {key}={value}"),
+        AlterOp::Delete(key) => format!(" --delete {key}"),
+    }));
+    notice(&visible(&format!(
+        "warning: broker {broker} may keep its throttle ({error}); later, run 'kraft configs alter broker {broker}{options}'"
+    )));
+    if error.is_retriable() { Ok(()) } else { Err(error) }
 }
 
 /// Deletes the keys of these topics, and of all brokers that run.
