@@ -80,9 +80,11 @@ impl Clients {
         };
         let written =
             Entity { user: name(&self.user), client_id: name(&self.client_id), ip: name(&self.ip) };
+        let stored = quotas::stored(&self.entity());
         // A removal needs no permission to list.
         match client.quotas().await {
             Ok(all) if all.contains(&written) => return written,
+            Ok(all) if all.contains(&stored) => return stored,
             Ok(all) if !all.contains(&self.entity()) => {
                 notice(&format!("warning: {} has no quotas", self.entity()))
             }

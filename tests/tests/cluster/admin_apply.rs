@@ -51,6 +51,19 @@ fn a_file_is_applied_once_and_its_export_gives_another_cluster_the_same() {
 }
 
 #[test]
+fn a_name_of_digits_is_exported_as_a_text_and_the_order_of_policies_is_no_difference() {
+    let local = with_acls();
+    ends(&local, 0, "topics create 2024 -c cleanup.policy=compact,delete -c retention.ms=-1");
+    let file = ends(&local, 0, "export");
+    assert!(file.contains("name: \"2024\"\n") && file.contains("retention.ms: -1\n"), "{file}");
+    assert!(file.contains("compact,delete"), "{file}");
+    write(&local, &file.replace("compact,delete", "delete,compact"));
+    ends(&local, 0, "apply k.yaml --check");
+    write(&local, &file.replace("compact,delete", "compact"));
+    ends(&local, 3, "apply k.yaml --check");
+}
+
+#[test]
 fn only_the_parts_that_are_named_are_deleted() {
     let local = with_acls();
     write(&local, DECLARED);
@@ -155,6 +168,9 @@ fn a_command_with_one_bad_part_changes_nothing() {
             .contains("stays as it is, with 1 partition")
     );
     assert_eq!(exported(&local), before);
+    assert!(
+        ends(&local, 1, "topics delete a missing --dry-run").contains("no topic would be deleted")
+    );
     assert_eq!(local.json(&["topics", "describe", "--under-replicated"]), json!([]));
 }
 

@@ -86,6 +86,27 @@ fn each_command_warns_of_a_minimum_that_the_replicas_cannot_reach() {
 }
 
 #[test]
+fn an_address_is_the_same_in_each_notation() {
+    let authorizer =
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    let settings = ["--combined=1", "--set", authorizer, "--set=super.users=User:ANONYMOUS"];
+    let local = Local::plaintext(&settings, "its clients are anonymous");
+    ask(&local, "quotas set --ip 2001:DB8::1 connection_creation_rate=100");
+    let listed =
+        eventually("it is listed", || ask(&local, "quotas list --ip 2001:DB8::1").get(0).cloned());
+    assert_eq!(listed["ip"], "2001:db8::1");
+    assert_eq!(warnings(&local, "quotas remove --ip 2001:DB8::1"), "");
+
+    let acl = |host| format!("{{principal: 'User:g', allow: read, topic: t, host: '{host}'}}");
+    write(&local, "acls.yaml", format!("acls: [{}, {}]", acl("::5"), acl("0:0:0:0:0:0:0:5")));
+    ask(&local, "apply acls.yaml");
+    ask(&local, "apply acls.yaml --check");
+    let quota = |ip, rate| format!("- {{ip: '{ip}', connection_creation_rate: {rate}}}\n");
+    write(&local, "quotas.yaml", format!("quotas:\n{}{}", quota("::7", 50), quota("0::7", 60)));
+    both_runs_refuse(&local, "apply quotas.yaml", "is also declared in quotas.yaml, line");
+}
+
+#[test]
 fn nobody_is_advised_to_create_a_topic_in_order_to_delete_it() {
     both_runs_refuse(&up(), "topics delete missing", "or pass --if-exists");
 }

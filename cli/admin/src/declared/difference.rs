@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_client::{AlterOp, Client, NewTopic};
 use kraft_model::access::{Acl, PatternType, ResourceType, stored_address};
-use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, topic_key};
-use kraft_model::quota::{Entity, Name, QuotaChange};
+use kraft_model::metadata::config::{Kind, MIN_INSYNC_REPLICAS, topic_key};
+use kraft_model::quota::QuotaChange;
 use kraft_output::{Context, Failure};
 
 use super::change::{Change, Step};
@@ -13,7 +13,7 @@ use super::declaration::{Declaration, Part, Topic, is_internal, is_of_a_move};
 use super::moves::NewFactor;
 use super::observe;
 use crate::requests::acls::is_kraft;
-use crate::requests::min_isr;
+use crate::requests::{min_isr, quotas};
 use crate::typos;
 
 pub struct Difference {
@@ -259,10 +259,19 @@ impl Difference {
         let mut present = observe::quotas(client, &mut Vec::new())
             .await
             .doing(|| "cannot list the quotas".to_owned())?;
+        let mut places = BTreeMap::new();
         for (key @ (entity, kind), rate) in wanted {
-            let address = entity.ip.as_ref().and_then(Name::text).and_then(stored_address);
-            let ip = address.map(Name::Exact).or_else(|| entity.ip.clone());
-            let stored = (Entity { ip, ..entity.clone() }, *kind);
+            let stored = (quotas::stored(entity), *kind);
+            if let Some(other) = places.insert(stored.clone(), &rate.place)
+                && is_kraft(client).await?
+            {
+                return Err(Failure::new(format!("cannot apply {}", rate.place))
+                    .because(format!(
+                        "{} of {entity} is also declared in {other}, in another notation",
+                        kind.name()
+                    ))
+                    .next("keep one of the two"));
+            }
             let before = present.remove(key).or_else(|| present.remove(&stored));
             let before = before.map(|before| before.value.get());
             if before != Some(rate.value.get()) {
@@ -297,6 +306,7 @@ impl Difference {
             .await
             .doing(|| "cannot list the ACLs".to_owned())?
             .unwrap_or_default();
+        let mut seen = BTreeSet::new();
         for (acl, place) in wanted {
             let mut stored = acl.clone();
             // To Apache Kafka, two notations of one address are two hosts.
@@ -306,7 +316,7 @@ impl Difference {
             {
                 stored.entry.host = host;
             }
-            if present.remove(&stored).is_none() {
+            if seen.insert(stored.clone()) && present.remove(&stored).is_none() {
                 self.add(Change::AddAcl(acl.clone()), place, format!("ACL {acl}"));
             }
         }
@@ -339,7 +349,12 @@ fn doubt_of_minimum(name: &str, wanted: &Topic, present: Option<&Topic>) -> Opti
     Some(format!("{}: {doubt}", minimum.place))
 }
 
-/// A value as brokers describe it: `.5` is `0.5`.
+/// Returns one text for all values with the same meaning: `.5` is `0.5`, and `delete,compact` is `compact,delete`.
 fn normal(key: &str, value: &str) -> String {
-    topic_key(key).map_or(value.trim().to_owned(), |key| key.kind.normal(value))
+    let Some(key) = topic_key(key) else { return value.trim().to_owned() };
+    let described = key.kind.normal(value);
+    match key.kind {
+        Kind::ListOf(_) => Vec::from_iter(BTreeSet::from_iter(described.split(','))).join(","),
+        _ => described,
+    }
 }

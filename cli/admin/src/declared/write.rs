@@ -46,7 +46,7 @@ fn behind_key(value: &Value) -> String {
     match value {
         Value::Object(settings) if !settings.is_empty() => {
             let line = |(key, value): (&String, _)| {
-                format!("\n      {}:{}", scalar(key), behind_key(value))
+                format!("\n      {}:{}", scalar(key), behind_key(&as_number(value)))
             };
             settings.iter().map(line).collect()
         }
@@ -58,6 +58,15 @@ fn behind_key(value: &Value) -> String {
     }
 }
 
+/// Brokers give each setting as a text. A whole number reads better without quotes, whereas a name such as `2024` needs them.
+fn as_number(setting: &Value) -> Value {
+    let text = setting.as_str().unwrap_or_default();
+    match text.parse::<i64>() {
+        Ok(number) if number.to_string() == text => number.into(),
+        _ => setting.clone(),
+    }
+}
+
 /// A text has quotes unless every reader of YAML keeps it as it is. JSON's quotes are also YAML's.
 fn scalar(text: &str) -> String {
     let is_word = text.starts_with(|letter: char| letter.is_ascii_alphabetic() || letter == '_')
@@ -65,8 +74,7 @@ fn scalar(text: &str) -> String {
         && !text.ends_with(':')
         && !["null", "true", "false", "yes", "no", "on", "off", "y", "n"]
             .contains(&text.to_lowercase().as_str());
-    let is_number = text.parse::<i64>().is_ok_and(|number| number.to_string() == text);
-    if is_word || is_number { text.to_owned() } else { json!(text).to_string() }
+    if is_word { text.to_owned() } else { json!(text).to_string() }
 }
 
 fn item<const N: usize>(fields: [(&str, Value); N]) -> Item {

@@ -1,6 +1,7 @@
 //! The quotas of users, client ids and addresses.
 
 use kraft_client::Client;
+use kraft_model::access::stored_address;
 use kraft_model::quota::{Entity, EntityFilter, Name, QuotaChange, QuotaKind, Rate};
 use serde::Serialize;
 
@@ -29,13 +30,19 @@ impl Row {
 
 pub async fn list(client: &Client, wanted: &Entity) -> Result<Vec<Row>, Failure> {
     let quotas = client.quotas().await.doing(|| "cannot list the quotas".to_owned())?;
-    let parts = wanted.parts().map(|(of, name)| (of, Some(name.clone()))).collect();
+    let parts = stored(wanted).parts().map(|(of, name)| (of, Some(name.clone()))).collect();
     let filter = EntityFilter { parts, is_strict: false };
-    let selected = quotas.iter().filter(|(entity, _)| filter.selects(entity));
+    let selected = quotas.iter().filter(|(entity, _)| filter.selects(&stored(entity)));
     let rows = selected.flat_map(|(entity, rates)| {
         rates.iter().map(move |(kind, rate)| Row::of(entity, *kind, Some(*rate)))
     });
     Ok(rows.collect())
+}
+
+/// Returns the entity with its address in the notation of kraft's brokers.
+pub fn stored(entity: &Entity) -> Entity {
+    let address = entity.ip.as_ref().and_then(Name::text).and_then(stored_address);
+    Entity { ip: address.map(Name::Exact).or_else(|| entity.ip.clone()), ..entity.clone() }
 }
 
 /// A name as people write it. Kafka's tools print the default as `<default>`.

@@ -184,6 +184,9 @@ impl Several<'_> {
         target.before_change(effect, &what, dry_run)?;
         let results = all(dry_run).await;
         let shown = results.iter().flatten().try_for_each(|done| output.answer(done, done_line));
+        if dry_run && names.len() > 1 && results.iter().any(Result::is_err) {
+            notice(&format!("no topic would be {verb}d"));
+        }
         last_failure(results).and(shown)
     }
 }
