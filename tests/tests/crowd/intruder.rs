@@ -100,7 +100,7 @@ fn preload(broker: SocketAddr) {
     });
 }
 
-/// On a slow machine, this attack delays a record of a debug build by up to 1.3 s. The limit is meant to find a stall.
+/// On a slow machine, this attack delays a record of a debug build by up to 1.35 s. The limit is meant to find a stall.
 const SECURE_SLOWDOWN: u32 = 2;
 
 /// Writes with acks=all and without retries.
