@@ -3,6 +3,7 @@
 mod help;
 #[cfg(test)]
 mod pages;
+mod paths;
 
 use std::ffi::OsString;
 
@@ -139,7 +140,7 @@ fn of_a_start(words: &[OsString]) -> Option<Command> {
 
 /// Other tools write `--topic orders` where kraft has only the name.
 fn matches(mut words: Vec<OsString>) -> Result<ArgMatches, clap::Error> {
-    let error = match help::command().try_get_matches_from(&words) {
+    let error = match paths::located(help::command()).try_get_matches_from(&words) {
         Err(error) if error.kind() == ErrorKind::UnknownArgument => error,
         result => return result,
     };

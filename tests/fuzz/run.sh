@@ -7,7 +7,7 @@ cd "$(dirname "$0")"
 export seconds=${1:-20}
 shift || true
 targets=("$@")
-[ ${#targets[@]} -gt 0 ] || targets=(peer_frame kafka_request record_batch segment_recovery login schema registry)
+[ ${#targets[@]} -gt 0 ] || targets=(peer_frame kafka_request record_batch segment_recovery login schema registry shell)
 # Instruments the crates of the workspace, and takes all others, such as those that decompress, from the build of the
 # tests.
 export RUSTC_WORKSPACE_WRAPPER=$PWD/rustc.sh

@@ -27,7 +27,7 @@ TOOLS = {"kraft-tests", "kraft-fuzz", "kraft-simulation"}
 # The libraries of the command line that ARCHITECTURE.md calls internal, and those for schemas, whose descriptions do.
 INTERNAL = {
     "kraft-admin", "kraft-commands", "kraft-crash", "kraft-docker", "kraft-durability", "kraft-formats", "kraft-local",
-    "kraft-output", "kraft-page", "kraft-tools", "kraft-verdict", "kraft-schemas", "kraft-isolation",
+    "kraft-output", "kraft-page", "kraft-tools", "kraft-verdict", "kraft-schemas", "kraft-isolation", "kraft-shell",
 }
 # They differ between builds, or no caller depends on them.
 IGNORED = {"id", "has_body", "is_const", "const", "value", "expr", "is_literal", "default_unstable"}

@@ -20,10 +20,10 @@ use tokio::sync::watch;
 
 use crate::clusters::{Arrival, Clusters};
 use crate::container::kind::Kind;
-use crate::container::process::{Output, lack_in, wait_for_exit};
-use crate::container::{Container, Launcher, health, image, request};
+use crate::container::process::{Output, wait_for_exit};
+use crate::container::spec::{ExecSpec, Labels};
+use crate::container::{Container, Launcher, health, image};
 use crate::filters::Filters;
-use crate::json::text;
 use crate::networks::{self, Networks};
 use crate::ports::{Dial, Stream, allow_many_connections};
 use crate::real::RealEngine;
@@ -63,8 +63,7 @@ pub(crate) struct Engine {
 /// A command of `docker exec`. One request creates it, and another one starts it.
 pub(crate) struct Exec {
     pub container: Rc<Container>,
-    /// The body of the request that has created it.
-    pub request: Value,
+    pub spec: ExecSpec,
     pub output: watch::Sender<Output>,
 }
 
@@ -134,7 +133,7 @@ impl Engine {
         let free_ports = &mut self.free_ports.borrow_mut();
         let container =
             Container::create(&self.launcher, &self.dir, free_ports, kind, name, request)?;
-        container.networks.replace(self.networks.requested_by(&container.request));
+        container.networks.replace(self.networks.requested_by(&container.spec));
         let container = Rc::new(container);
         self.containers.borrow_mut().push(Rc::clone(&container));
         container.announce("create");
@@ -147,7 +146,7 @@ impl Engine {
 
     pub(crate) async fn start(self: &Rc<Self>, container: &Rc<Container>) -> io::Result<()> {
         networks::introduce(container, &self.containers.borrow())?;
-        if let Some(name) = container.network_owner() {
+        if let Some(name) = container.spec.network_owner() {
             let why =
                 format!("cannot share the network of {name}, which kraft does not stand in for");
             networks::share(&*self.find(name).ok_or(io::Error::other(why))?, container)?;
@@ -155,10 +154,7 @@ impl Engine {
         if container.kind == Kind::Ui
             && container.page.replace(Some(self.dial_page(container))).is_none()
         {
-            notice(&format!(
-                "kraft serves its own live page in place of {}",
-                container.image_name()
-            ));
+            notice(&format!("kraft serves its own live page in place of {}", container.spec.image));
         }
         container.start()?;
         health::start_checks(container);
@@ -191,8 +187,12 @@ impl Engine {
         }
         container.announce("die");
         let restarts = container.restarts.get();
-        if restarts == 0 {
-            show_failure(&container, exit_code);
+        if restarts == 0 && exit_code != 0 {
+            // Not all modules of Testcontainers show the log.
+            let (image, log) = (&container.spec.image, container.output.borrow().last_lines());
+            notice(&format!(
+                "kraft's stand-in for {image} has ended with exit code {exit_code}{log}"
+            ));
         }
         container.release().await;
         if !container.is_restarting() {
@@ -222,7 +222,7 @@ impl Engine {
 
     /// Removes a container that has ended, if it was created with `--rm`.
     pub(crate) async fn auto_remove(&self, container: &Container) {
-        if container.request["HostConfig"]["AutoRemove"] == true {
+        if container.spec.host_config.auto_remove {
             self.remove(container).await;
         }
     }
@@ -245,7 +245,7 @@ impl Engine {
 
     pub(crate) fn user_of_volume(&self, name: &str) -> Option<Rc<Container>> {
         let uses_it = |container: &&Rc<Container>| {
-            request::mounts(&container.request).iter().any(|mount| mount.source == name)
+            container.spec.mounts().iter().any(|mount| mount.source == name)
         };
         self.containers.borrow().iter().find(uses_it).cloned()
     }
@@ -254,8 +254,8 @@ impl Engine {
     pub(crate) fn remove_volumes(&self, filters: &Filters) -> io::Result<Vec<String>> {
         let mut removed = Vec::new();
         for volume in self.launcher.volumes.list()? {
-            let name = text(&volume["Name"]);
-            if filters.select(name, name, &volume["Labels"], &[])
+            let name = &volume.name;
+            if filters.select(name, name, &volume.labels, &[])
                 && self.user_of_volume(name).is_none()
             {
                 self.launcher.volumes.remove(name)?;
@@ -285,7 +285,7 @@ impl Engine {
 
     /// Notes something new in the real engine for [`Engine::remove_all`], if Ryuk would remove it.
     /// `collection` is `containers` or `networks`.
-    pub(crate) fn note_leftover(&self, collection: &str, id: &str, labels: &Value) {
+    pub(crate) fn note_leftover(&self, collection: &str, id: &str, labels: &Labels) {
         if self.ryuk.would_remove(labels) {
             self.leftovers.borrow_mut().push(format!("/{collection}/{id}?force=1&v=1"));
         }
@@ -338,17 +338,5 @@ impl Engine {
         // The node sends nothing more, so this returns when its process has ended.
         let _ = connection.read_line(&mut line).await;
         clusters.note_exit(arrival.process)
-    }
-}
-
-/// Prints what has gone wrong in a container, whose log not all modules of Testcontainers show.
-fn show_failure(container: &Container, exit_code: i32) {
-    let image = container.image_name();
-    let output = container.output.borrow();
-    if exit_code != 0 {
-        let log = output.last_lines();
-        notice(&format!("kraft's stand-in for {image} has ended with exit code {exit_code}{log}"));
-    } else if let Some(lack) = lack_in(&output.text()) {
-        notice(&format!("warning: kraft's stand-in for {image} has left out a command: {lack}"));
     }
 }

@@ -4,12 +4,24 @@ use std::collections::VecDeque;
 
 use futures_util::Stream;
 use futures_util::stream::unfold;
-use kraft_formats::moment::now_ms;
-use serde_json::{Value, json};
 use tokio::sync::watch;
+
+use crate::container::spec::Labels;
 
 /// A client can ask for so many past events. One that reads slowly may fall behind by as many.
 const KEPT: usize = 1024;
+
+#[derive(Clone)]
+pub(crate) struct Event {
+    pub at_ms: u64,
+    /// Docker's word, such as `start` or `die`.
+    pub action: String,
+    pub container_id: String,
+    pub container_name: String,
+    pub image: String,
+    /// The container's labels, and for `die` its `exitCode`.
+    pub attributes: Labels,
+}
 
 #[derive(Default)]
 pub(crate) struct Events {
@@ -20,25 +32,11 @@ pub(crate) struct Events {
 struct History {
     /// How many events came before the first one that is kept.
     forgotten: usize,
-    events: VecDeque<Value>,
+    events: VecDeque<Event>,
 }
 
 impl Events {
-    /// `attributes` has the container's labels, its `name` and its `image`.
-    pub(crate) fn record(&self, action: &str, container_id: &str, attributes: &Value) {
-        let at_ms = now_ms();
-        let event = json!({
-            "Type": "container",
-            "Action": action,
-            "Actor": { "ID": container_id, "Attributes": attributes },
-            "scope": "local",
-            "time": at_ms / 1000,
-            "timeNano": at_ms * 1_000_000,
-            // Older clients read these.
-            "status": action,
-            "id": container_id,
-            "from": attributes["image"],
-        });
+    pub(crate) fn record(&self, event: Event) {
         self.history.send_modify(|history| {
             if history.events.len() == KEPT {
                 history.events.pop_front();
@@ -49,7 +47,7 @@ impl Events {
     }
 
     /// All events from now on, or from the oldest one that is kept.
-    pub(crate) fn follow(&self, includes_past: bool) -> impl Stream<Item = Value> + use<> {
+    pub(crate) fn follow(&self, includes_past: bool) -> impl Stream<Item = Event> + use<> {
         let history = self.history.subscribe();
         let next = if includes_past { 0 } else { history.borrow().end() };
         unfold((history, next), |(mut changes, next)| async move {

@@ -8,8 +8,9 @@ use kraft_admin::pattern::Pattern;
 use kraft_admin::percent::decode;
 use serde_json::{Value, json};
 
+use crate::container::spec::Labels;
 use crate::http::Query;
-use crate::json::{entries, texts};
+use crate::json::{elements, entries};
 
 pub(crate) struct Filters {
     by_name: Value,
@@ -59,7 +60,7 @@ impl Filters {
         &self,
         id: &str,
         name: &str,
-        labels: &Value,
+        labels: &Labels,
         properties: &[Property<'_>],
     ) -> bool {
         for (filter, values) in entries(&self.by_name) {
@@ -84,15 +85,16 @@ impl Filters {
 fn values_of(filter: &Value) -> Vec<&str> {
     match filter {
         Value::Object(values) => values.keys().map(String::as_str).collect(),
-        _ => texts(filter),
+        Value::String(value) => vec![value],
+        _ => elements(filter).iter().filter_map(Value::as_str).collect(),
     }
 }
 
 /// `wanted` is `key=value`, or only a key.
-fn has_label(labels: &Value, wanted: &str) -> bool {
+fn has_label(labels: &Labels, wanted: &str) -> bool {
     match wanted.split_once('=') {
-        Some((key, value)) => labels[key] == value,
-        None => labels[wanted].is_string(),
+        Some((key, value)) => labels.get(key).is_some_and(|label| label == value),
+        None => labels.contains_key(wanted),
     }
 }
 

@@ -1,20 +1,19 @@
-//! Reads Docker's JSON leniently.
+//! Picks single fields out of the JSON that kraft only passes on, such as a real engine's answers.
 //!
-//! Clients differ in whether they leave a field out, send `null` or send an empty value. So a value
-//! that is missing or has another type counts as empty here.
+//! A value that is missing or has another type counts as empty here. What a stand-in is made of has
+//! types, in `container::spec`.
 
 use serde_json::Value;
+
+use crate::container::spec::Labels;
 
 pub(crate) fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-/// The texts in a list. A single text counts as a list of one, as Docker allows for `Cmd`.
-pub(crate) fn texts(value: &Value) -> Vec<&str> {
-    match value {
-        Value::String(text) => vec![text],
-        _ => elements(value).iter().filter_map(Value::as_str).collect(),
-    }
+/// The field `Labels` of a container, a network or a volume.
+pub(crate) fn labels_of(value: &Value) -> Labels {
+    entries(&value["Labels"]).map(|(key, label)| (key.to_owned(), text(label).to_owned())).collect()
 }
 
 /// The values in a list.

@@ -35,7 +35,7 @@
 //! In the container's first process, which begins in [`run_shell`]:
 //!
 //! 5. The shell runs the command, by default `/etc/confluent/docker/run`. That script leads to
-//!    `kafka-server-start`, for which `shell::services` starts `kraft node --from-environment`.
+//!    `kafka-server-start`, for which `programs::services` starts `kraft node --from-environment`.
 //!
 //! In the node's process:
 //!
@@ -57,7 +57,7 @@
 //! | `api` | the routes, and the JSON of Docker's answers |
 //! | `engine` | all stand-ins of a run: creates, starts and removes them |
 //! | `container` | one stand-in: its image, files, processes, ports and health check |
-//! | `shell` | runs start scripts, health checks and `exec` inside a stand-in |
+//! | `programs` | what runs inside a stand-in: `kraft_shell` with the programs of the real images |
 //! | `networks` | which containers know each other by name |
 //! | `clusters` | presents the nodes as local clusters, for topics, the report and chaos |
 //! | `real` | finds the real engine, and passes requests on to it |
@@ -86,11 +86,11 @@ mod json;
 mod networks;
 mod overview;
 mod ports;
+mod programs;
 mod real;
 mod reaper;
 mod relay;
 mod server;
-mod shell;
 mod sockets;
 mod task;
 mod volumes;
@@ -100,9 +100,9 @@ use kraft_platform::stand_in::StandIn;
 pub use self::clusters::{ClusterOptions, NewCluster, enlist};
 pub use self::container::process::exit_code;
 pub use self::home::Home;
+pub use self::programs::run as run_shell;
 pub use self::relay::run as run_relay;
 pub use self::server::{DockerApi, Options, Purpose};
-pub use self::shell::run as run_shell;
 
 /// Whether this process runs in a stand-in.
 pub fn is_stand_in() -> bool {
@@ -111,12 +111,12 @@ pub fn is_stand_in() -> bool {
 
 /// Whether this process runs in a stand-in, and `data_dir` ends with that. The data then need not outlast the machine.
 pub fn is_disposable(data_dir: &std::path::Path) -> bool {
-    StandIn::of_this_process().is_some_and(|own| !container::files::is_in_volume(own, data_dir))
+    StandIn::of_this_process().is_some_and(|own| !own.is_in_volume(data_dir))
 }
 
 /// A node calls this when it is ready. If it is a broker in a stand-in, its ZooKeeper lists it from then on.
 pub fn note_ready_node() -> std::io::Result<()> {
-    use container::files::{READY_MARK, dir_of};
+    use container::files::READY_MARK;
     let own = StandIn::of_this_process();
-    own.map_or(Ok(()), |own| std::fs::write(dir_of(own).join(READY_MARK), ""))
+    own.map_or(Ok(()), |own| std::fs::write(own.dir().join(READY_MARK), ""))
 }

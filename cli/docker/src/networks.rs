@@ -11,10 +11,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::rc::Rc;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::container::Container;
-use crate::json::{entries, text, texts};
+use crate::container::spec::{ContainerSpec, Endpoint, Labels};
+use crate::json::{labels_of, text};
 
 /// The networks that every engine has. Real containers know no names in these, so they get no
 /// relay. Stand-ins know each other's names here as in any other network.
@@ -24,14 +25,14 @@ const PREDEFINED: [&str; 3] = ["bridge", "host", "none"];
 pub(crate) struct Network {
     pub id: String,
     pub name: String,
-    pub labels: Value,
+    pub labels: Labels,
 }
 
 impl Network {
     /// `request` is the body of `POST /networks/create`.
     pub(crate) fn new(id: &str, request: &Value) -> Network {
         let name = text(&request["Name"]).to_owned();
-        Network { id: id.to_owned(), name, labels: request["Labels"].clone() }
+        Network { id: id.to_owned(), name, labels: labels_of(request) }
     }
 }
 
@@ -53,7 +54,11 @@ impl Networks {
         if !PREDEFINED.contains(&name_or_id) {
             return None;
         }
-        Some(Network { id: name_or_id.to_owned(), name: name_or_id.to_owned(), labels: json!({}) })
+        Some(Network {
+            id: name_or_id.to_owned(),
+            name: name_or_id.to_owned(),
+            labels: Labels::new(),
+        })
     }
 
     /// The name of the network that a request means. An unknown one keeps the given text.
@@ -68,14 +73,15 @@ impl Networks {
     }
 
     /// The networks that the request for a container names, each with the container's aliases there.
-    pub(crate) fn requested_by(&self, request: &Value) -> BTreeMap<String, Vec<String>> {
+    pub(crate) fn requested_by(&self, spec: &ContainerSpec) -> BTreeMap<String, Vec<String>> {
         let mut networks = BTreeMap::new();
-        for (network, endpoint) in entries(&request["NetworkingConfig"]["EndpointsConfig"]) {
-            networks.insert(self.name_of(network), aliases(endpoint));
+        for (network, endpoint) in &spec.networking_config.endpoints_config {
+            let aliases = endpoint.as_ref().map(Endpoint::names).unwrap_or_default();
+            networks.insert(self.name_of(network), aliases);
         }
         // `bridge` is only the default, which any named network replaces.
-        let mode = self.name_of(text(&request["HostConfig"]["NetworkMode"]));
-        if (networks.is_empty() || mode != "bridge") && !mode.starts_with("container:") {
+        let mode = self.name_of(&spec.host_config.network_mode);
+        if (networks.is_empty() || mode != "bridge") && spec.network_owner().is_none() {
             networks.entry(mode).or_default();
         }
         networks
@@ -95,23 +101,13 @@ impl Networks {
     }
 }
 
-/// The aliases in the settings of a container's endpoint in a network. A fixed IP address is one more name.
-pub(crate) fn aliases(endpoint: &Value) -> Vec<String> {
-    let mut aliases = texts(&endpoint["Aliases"]);
-    aliases.push(text(&endpoint["IPAMConfig"]["IPv4Address"]));
-    aliases.into_iter().filter(|alias| !alias.is_empty()).map(str::to_owned).collect()
-}
-
 /// Gives a stand-in the names that only it knows: those of `--link` and `--add-host`.
 fn add_private_names(container: &Container) -> io::Result<()> {
-    let (request, stand_in) = (&container.request, &container.stand_in);
-    let mut links = texts(&request["HostConfig"]["Links"]);
-    for (_, endpoint) in entries(&request["NetworkingConfig"]["EndpointsConfig"]) {
-        links.extend(texts(&endpoint["Links"]));
-    }
-    let links = links.into_iter().filter_map(|link| link.split_once(':'));
-    let hosts = texts(&request["HostConfig"]["ExtraHosts"]);
-    let hosts = hosts.into_iter().filter_map(|host| host.split_once([':', '=']));
+    let (spec, stand_in) = (&container.spec, &container.stand_in);
+    let endpoints = spec.networking_config.endpoints_config.values().flatten();
+    let links = spec.host_config.links.iter().chain(endpoints.flat_map(|endpoint| &endpoint.links));
+    let links = links.filter_map(|link| link.split_once(':'));
+    let hosts = spec.host_config.extra_hosts.iter().filter_map(|host| host.split_once([':', '=']));
     for (name, known_as) in hosts.chain(links.map(|(known_as, name)| (name, known_as))) {
         if let Some(other) = stand_in.host(known_as.trim_start_matches('/')) {
             stand_in.set_host(name, Some(&other))?;

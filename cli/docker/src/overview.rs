@@ -4,16 +4,18 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
+use crate::container::spec::Labels;
 use crate::ports::PortMapping;
 
-#[derive(Serialize, Deserialize)]
+/// The engine may be of an earlier version, which lacks some fields.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
 pub(crate) struct Overview {
     pub id: String,
     pub name: String,
     pub image: String,
-    pub labels: Value,
+    pub labels: Labels,
     /// Docker's word, such as `running` or `exited`.
     pub state: String,
     /// Docker's text, such as `Up 5 seconds (healthy)`.
@@ -30,6 +32,14 @@ pub(crate) struct Overview {
     pub warnings: BTreeSet<String>,
     /// Whether its script only sleeps from now on.
     pub is_idle: bool,
+    /// Whether it also sleeps for ever, and runs nothing in the background.
+    pub is_asleep: bool,
+    /// The first thing that its script has needed since its start, and that kraft lacks.
+    pub lack: Option<String>,
+    /// How often the script has needed that.
+    pub times_lacked: usize,
+    /// Why its server cannot become ready while the containers stay as they are.
+    pub unmet_need: Option<String>,
     pub last_lines: String,
     pub node: Option<NodeOverview>,
 }
@@ -42,6 +52,9 @@ pub(crate) struct NodeOverview {
     pub fault: Option<String>,
     /// A broker's listeners for clients.
     pub listeners: Vec<Listener>,
+    /// `legacy.clients.enable`
+    #[serde(default)]
+    pub serves_legacy_clients: bool,
 }
 
 #[derive(Clone, Serialize, Deserialize)]

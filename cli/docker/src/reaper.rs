@@ -21,7 +21,7 @@ use crate::engine::Engine;
 use crate::filters::Filters;
 use crate::go;
 use crate::http::no_body;
-use crate::json::{elements, text};
+use crate::json::{elements, labels_of, text};
 use crate::real::RealEngine;
 use crate::task::detach;
 
@@ -50,7 +50,7 @@ pub(crate) fn start(engine: &Rc<Engine>, ryuk: &Rc<Container>) -> io::Result<()>
 
 /// Returns when no test has been connected for long enough.
 async fn serve(listener: TcpListener, ryuk: &Container) {
-    let setting = |name| ryuk.variable(name).and_then(go::parse_duration);
+    let setting = |name| ryuk.spec.variable(name).and_then(go::parse_duration);
     let mut patience = setting("RYUK_CONNECTION_TIMEOUT").unwrap_or(CONNECTION_TIMEOUT);
     let mut connections = FuturesUnordered::new();
     loop {
@@ -82,7 +82,7 @@ pub(crate) async fn reap(engine: &Engine, ryuk: &Container) {
     for filters in ryuk.doomed.take() {
         let containers = engine.containers.borrow().clone();
         for container in containers {
-            let labels = &container.request["Labels"];
+            let labels = &container.spec.labels;
             if container.kind != Kind::Ryuk
                 && filters.select(&container.id, &container.name(), labels, &[])
             {
@@ -111,7 +111,7 @@ async fn reap_real(real: &RealEngine, filters: &Filters) -> io::Result<()> {
         for entry in elements(listed.get("Volumes").unwrap_or(&listed)) {
             let name = entry["Name"].as_str().unwrap_or(text(&entry["Names"][0]));
             let id = entry["Id"].as_str().unwrap_or(name);
-            if filters.select(id, name, &entry["Labels"], &[]) {
+            if filters.select(id, name, &labels_of(entry), &[]) {
                 let options = if collection == "containers" { "?force=1&v=1" } else { "" };
                 result = result.and(real.remove(&format!("/{collection}/{id}{options}")).await);
             }

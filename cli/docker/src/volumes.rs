@@ -12,25 +12,19 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use serde_json::{Value, json};
+use kraft_platform::stand_in::{VOLUME_DATA, VOLUME_LABELS};
 
-const LABELS: &str = "kraft-volume.json";
-const DATA: &str = "data";
+use crate::container::spec::Labels;
 
 pub(crate) struct Volumes {
     dir: PathBuf,
 }
 
-/// Whether a directory of this machine has the files of a volume.
-pub(crate) fn is_volume(data: &Path) -> bool {
-    data.ends_with(DATA)
-        && !data.ends_with(read_only(Path::new("")))
-        && data.with_file_name(LABELS).exists()
-}
-
-/// Another path of the same directory, which [`is_volume`] does not accept. So a mount of it cannot be written.
-pub(crate) fn read_only(data: &Path) -> PathBuf {
-    data.join("..").join(DATA)
+pub(crate) struct Volume {
+    pub name: String,
+    pub labels: Labels,
+    /// The directory of its files.
+    pub data: PathBuf,
 }
 
 impl Volumes {
@@ -52,29 +46,24 @@ impl Volumes {
     }
 
     /// Creates a volume unless it exists, and returns the directory of its files.
-    pub(crate) fn create(&self, name: &str, labels: &Value) -> io::Result<PathBuf> {
+    pub(crate) fn create(&self, name: &str, labels: &Labels) -> io::Result<PathBuf> {
         let dir = self.dir_of(name)?;
-        fs::create_dir_all(dir.join(DATA))?;
-        if !dir.join(LABELS).exists() {
-            fs::write(dir.join(LABELS), labels.to_string())?;
+        fs::create_dir_all(dir.join(VOLUME_DATA))?;
+        if !dir.join(VOLUME_LABELS).exists() {
+            fs::write(dir.join(VOLUME_LABELS), serde_json::to_vec(labels)?)?;
         }
-        Ok(dir.join(DATA))
+        Ok(dir.join(VOLUME_DATA))
     }
 
-    /// Describes a volume as Docker does.
-    pub(crate) fn find(&self, name: &str) -> Option<Value> {
+    pub(crate) fn find(&self, name: &str) -> Option<Volume> {
         let dir = self.dir_of(name).ok()?;
-        let labels = fs::read(dir.join(LABELS)).ok()?;
-        Some(json!({
-            "Name": name,
-            "Driver": "local",
-            "Scope": "local",
-            "Mountpoint": dir.join(DATA).to_string_lossy(),
-            "Labels": serde_json::from_slice::<Value>(&labels).unwrap_or_default(),
-        }))
+        let labels = fs::read(dir.join(VOLUME_LABELS)).ok()?;
+        // The file of a volume without labels may have `null`.
+        let labels = serde_json::from_slice(&labels).unwrap_or_default();
+        Some(Volume { name: name.to_owned(), labels, data: dir.join(VOLUME_DATA) })
     }
 
-    pub(crate) fn list(&self) -> io::Result<Vec<Value>> {
+    pub(crate) fn list(&self) -> io::Result<Vec<Volume>> {
         let mut volumes = Vec::new();
         if self.dir.exists() {
             for entry in self.dir.read_dir()? {

@@ -8,7 +8,9 @@ use std::time::Duration;
 use kraft_admin::access::Access;
 use kraft_admin::{block_on, quorum};
 use kraft_config::NodeConfig;
+use kraft_model::metadata::Endpoint;
 use kraft_output::{Failure, notice};
+use kraft_platform::stand_in::StandIn;
 use kraft_storage::VoterEndpoint;
 
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -22,12 +24,14 @@ pub(crate) fn founding_address(config: &NodeConfig) -> Result<Option<String>, Fa
     let servers =
         Vec::from_iter(config.bootstrap_servers.iter().map(|(host, port)| address(host, *port)));
     let Some((first, others)) = servers.split_first() else { return Ok(None) };
-    if !config
-        .advertised_listeners
-        .iter()
-        .chain(&config.listeners)
-        .any(|own| address(&own.host, own.port) == *first)
-    {
+    // In a stand-in, the name of its service leads to it too.
+    let (first_host, first_port) = &config.bootstrap_servers[0];
+    let is_own_container =
+        StandIn::of_this_process().is_some_and(|own| own.host(first_host).as_ref() == Some(own));
+    let is_first = |own: &Endpoint| {
+        address(&own.host, own.port) == *first || is_own_container && own.port == *first_port
+    };
+    if !config.advertised_listeners.iter().chain(&config.listeners).any(is_first) {
         notice(&format!(
             "this controller joins a quorum; only the one that advertises {first} begins a new one"
         ));

@@ -4,6 +4,8 @@ use std::fmt;
 use std::io;
 use std::process::ExitCode;
 
+use kraft_platform::stand_in::StandIn;
+
 use crate::chosen::cluster_reminder;
 use crate::visible::visible;
 
@@ -94,7 +96,7 @@ impl Failure {
             Failure::Reported(report) => {
                 use io::Write;
                 // Standard error may be closed as well.
-                for line in self.to_string().lines() {
+                for line in with_paths_of_container(self.to_string()).lines() {
                     let _ = writeln!(io::stderr(), "{}", visible(&shortened(line)));
                 }
                 if let Some(reminder) = report.next.as_deref().and_then(cluster_reminder) {
@@ -103,6 +105,14 @@ impl Failure {
                 ExitCode::from(report.code)
             }
         }
+    }
+}
+
+/// In a stand-in, a report names files as the container's scripts do.
+fn with_paths_of_container(report: String) -> String {
+    match StandIn::of_this_process() {
+        Some(container) => report.replace(&*container.file("/").to_string_lossy(), "/"),
+        None => report,
     }
 }
 

@@ -38,6 +38,7 @@ use std::ffi::OsString;
 use std::path::Path;
 
 use kraft_output::{Failure, line};
+use kraft_platform::stand_in::StandIn;
 
 use self::words::parse;
 
@@ -164,11 +165,28 @@ fn run_class(words: &[OsString]) -> Result<(), Failure> {
         Some((_, tool)) => tool.run(words),
         None => {
             let known = CLASSES.map(|(name, _)| name).join(", ");
-            Err(Failure::usage(format!("cannot run the class '{class}'"))
-                .because(format!("kraft has no JVM, and stands in only for {known}"))
-                .next("run it with Kafka's own distribution, which works with kraft's brokers"))
+            Err(lacking(
+                Failure::usage(format!("cannot run the class '{class}'"))
+                    .because(format!("kraft has no JVM, and stands in only for {known}"))
+                    .next("run it with Kafka's own distribution, which works with kraft's brokers"),
+            ))
         }
     }
+}
+
+/// Marks a failure as something that the real tool may have, and kraft lacks. In a stand-in its exit
+/// code is that of a missing command, so that the container's script does not pass over it.
+fn lacking(failure: Failure) -> Failure {
+    const NOT_FOUND: u8 = 127;
+    if StandIn::of_this_process().is_none() {
+        return failure;
+    }
+    failure.exit();
+    Failure::Command(NOT_FOUND)
+}
+
+fn no_class(class: &str) -> Failure {
+    lacking(Failure::usage(format!("cannot load {class}")).because("kraft has no JVM"))
 }
 
 /// Whether [`run`] knows this name.

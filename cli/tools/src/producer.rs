@@ -87,7 +87,7 @@ impl Args {
         if let Some(class) =
             self.line_reader.as_ref().filter(|it| !it.ends_with("LineMessageReader"))
         {
-            return Err(Failure::usage(format!("cannot load {class}")).because("kraft has no JVM"));
+            return Err(crate::no_class(class));
         }
         let reader =
             Reader::new(&Properties::of(self.reader_config.as_deref(), &self.reader_property)?)?;
@@ -228,7 +228,7 @@ fn is_round_robin(properties: &Properties) -> Result<bool, Failure> {
         // Until Kafka 4 the default had a name.
         "" | "internals.DefaultPartitioner" => Ok(false),
         "RoundRobinPartitioner" => Ok(true),
-        _ => Err(Failure::usage(format!("cannot load {class}")).because("kraft has no JVM")),
+        _ => Err(crate::no_class(class)),
     }
 }
 

@@ -3,8 +3,11 @@
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 
+use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, ArgMatches, Command, Parser};
 use kraft_output::{Failure, notice, visible};
+
+use crate::lacking;
 
 pub(crate) fn parse<T: Parser>(words: &[OsString]) -> Result<T, Failure> {
     parse_with_places(words).map(|(parsed, _)| parsed)
@@ -26,7 +29,12 @@ pub(crate) fn parse_with_places<T: Parser>(words: &[OsString]) -> Result<(T, Arg
             error.exit();
         }
         error.render().to_string().lines().for_each(|text| notice(&visible(text)));
-        Failure::Command(1)
+        match error.kind() {
+            ErrorKind::UnknownArgument | ErrorKind::InvalidSubcommand => {
+                lacking(Failure::Command(1))
+            }
+            _ => Failure::Command(1),
+        }
     })
 }
 

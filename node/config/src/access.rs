@@ -18,9 +18,10 @@ pub(super) fn read(reader: &mut Reader) -> Option<AccessPolicy> {
     Some(AccessPolicy { super_users: super_users(reader), allow_without_acl })
 }
 
-pub(super) fn audit(reader: &Reader) -> Option<AuditConfig> {
+pub(super) fn audit(reader: &mut Reader) -> Option<AuditConfig> {
+    const KEY: &str = "audit.log.dir";
     Some(AuditConfig {
-        dir: reader.text("audit.log.dir")?.into(),
+        dir: reader.text(KEY).map(|dir| reader.directory(KEY, &dir))?,
         all: reader.flag("audit.log.all"),
         segment_bytes: reader.count("audit.log.segment.bytes") as u64,
     })

@@ -19,6 +19,7 @@ mod coordinators;
 pub mod effective;
 mod endpoint;
 mod error;
+mod lacking_logins;
 mod listeners;
 mod load;
 mod peer_listeners;
@@ -187,6 +188,9 @@ pub struct NodeConfig {
     /// A Metadata response has the topics that its request has created. No key sets it: it holds in a container that was
     /// written for ZooKeeper or Redpanda. These do not call such a topic unknown, and tests with kafkajs rely on that.
     pub lists_created_topics: bool,
+    /// A warning for each listener of a stand-in that is closed, or has lost a mechanism of SASL,
+    /// because kraft lacks what it needs.
+    pub closed_logins: Vec<String>,
     /// If `rpk redpanda start` has started the node.
     pub redpanda: Option<Redpanda>,
     /// The log levels that operators have set while the node runs.

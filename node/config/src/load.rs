@@ -9,24 +9,38 @@ use kraft_base::trace::TraceConfig;
 use kraft_model::NodeId;
 use kraft_model::metadata::config::{TOPIC_KEYS, TopicKey};
 use kraft_model::quota::{Window, Windows};
+use kraft_platform::stand_in::StandIn;
 
 use super::error::{ConfigError, ConfigErrors, Warning};
 use super::reader::Reader;
 use super::source::{self, Layer, Sources};
 use super::{
     Directories, FlushPolicy, NodeConfig, Roles, Seed, Voter, access, cleaner, container,
-    coordinators, endpoint, listeners, peer_listeners,
+    coordinators, endpoint, lacking_logins, listeners, peer_listeners,
 };
 
 pub(super) fn load(sources: &Sources) -> Result<(NodeConfig, Vec<Warning>), ConfigErrors> {
     let (mut errors, mut warnings) = (Vec::new(), Vec::new());
-    let (given, container::Extras { seed, redpanda, has_zookeeper }) =
+    let (mut given, container::Extras { seed, redpanda, has_zookeeper }) =
         collect(sources, &mut errors, &mut warnings);
-    let mut reader = Reader::new(given, errors, warnings);
-    let config = read(&mut reader);
-    if sources.in_container {
-        reader.accept_ignored_keys();
+    let attempt = |given: &Layer| {
+        let mut reader = Reader::new(given.clone(), Vec::new(), warnings.clone());
+        let config = read(&mut reader);
+        if sources.in_container {
+            reader.accept_ignored_keys();
+        }
+        (config, reader)
+    };
+    let (mut config, mut reader) = attempt(&given);
+    if !reader.lacking_logins.is_empty() && StandIn::of_this_process().is_some() {
+        let closed_logins = lacking_logins::close(&mut given, &reader.lacking_logins);
+        // If the node cannot do without such a listener, the first errors say why.
+        let (without, other_reader) = attempt(&given);
+        if other_reader.errors.is_empty() {
+            (config, reader) = (NodeConfig { closed_logins, ..without }, other_reader);
+        }
     }
+    reader.errors.splice(..0, errors);
     let registry_at_listeners = sources.in_container;
     let config = NodeConfig {
         given: reader.finish(),
@@ -81,8 +95,9 @@ fn quota_windows(reader: &Reader) -> Windows {
 }
 
 fn read_directories(reader: &mut Reader) -> Directories {
+    const METADATA: &str = "metadata.log.dir";
     let (node_id, log_dirs) = (node_id(reader), log_dirs(reader));
-    let metadata = reader.text("metadata.log.dir").map(PathBuf::from);
+    let metadata = reader.text(METADATA).map(|dir| reader.directory(METADATA, &dir));
     let metadata_log_dir = metadata.or_else(|| log_dirs.first().cloned()).unwrap_or_default();
     Directories { node_id, log_dirs, metadata_log_dir }
 }
@@ -192,6 +207,7 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
         seed: Seed::default(),
         registry_at_listeners: false,
         lists_created_topics: false,
+        closed_logins: Vec::new(),
         redpanda: None,
         loggers: Default::default(),
     }
@@ -230,7 +246,7 @@ fn log_dirs(reader: &mut Reader) -> Vec<PathBuf> {
     if distinct.len() < dirs.len() {
         reader.conflict("log.dirs", "a directory is listed twice");
     }
-    dirs.into_iter().map(PathBuf::from).collect()
+    dirs.iter().map(|dir| reader.directory("log.dirs", dir)).collect()
 }
 
 fn voters(reader: &mut Reader, node_id: NodeId, roles: Roles) -> Vec<Voter> {
@@ -341,10 +357,12 @@ fn metrics_listener(reader: &mut Reader) -> Option<String> {
     Some(text)
 }
 
-fn trace(reader: &Reader) -> Option<TraceConfig> {
+fn trace(reader: &mut Reader) -> Option<TraceConfig> {
+    const KEY: &str = "trace.dir";
+    let dir = reader.text(KEY).map(|dir| reader.directory(KEY, &dir))?;
     let bytes = |key| u64::try_from(reader.number(key)).unwrap_or_default();
-    reader.text("trace.dir").map(|dir| TraceConfig {
-        dir: PathBuf::from(dir),
+    Some(TraceConfig {
+        dir,
         segment_bytes: bytes("trace.segment.bytes"),
         max_bytes: bytes("trace.max.bytes"),
     })

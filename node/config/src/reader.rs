@@ -3,13 +3,16 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use kraft_model::metadata::config::{
     NodeKey, did_you_mean, elements, listener_key, nearest, node_key, node_keys, parse_bool, unused,
 };
+use kraft_platform::stand_in::locate_for_writing;
 
 use super::error::{ConfigError, Warning};
+use super::lacking_logins::LackingLogin;
 use super::secrets::{HIDDEN, is_secret};
 
 /// A value and its source.
@@ -31,6 +34,8 @@ pub(super) struct Reader {
     pub unused: BTreeMap<String, String>,
     pub errors: Vec<ConfigError>,
     pub warnings: Vec<Warning>,
+    /// Those of the errors that are no mistakes for Kafka.
+    pub lacking_logins: Vec<LackingLogin>,
 }
 
 impl Reader {
@@ -61,7 +66,15 @@ impl Reader {
             }
         });
         let (asked, asked_of_listeners) = (RefCell::default(), RefCell::default());
-        Reader { given, asked, asked_of_listeners, unused, errors, warnings }
+        Reader {
+            given,
+            asked,
+            asked_of_listeners,
+            unused,
+            errors,
+            warnings,
+            lacking_logins: Vec::new(),
+        }
     }
 
     /// All configured values except for secrets, with a warning for each key that was not read, because
@@ -200,6 +213,15 @@ impl Reader {
         elements(&value).map(str::to_owned).collect()
     }
 
+    /// Where the node writes into a directory that this key names. Each such path comes through
+    /// here, so that a stand-in keeps to its container.
+    pub(crate) fn directory(&mut self, key: &'static str, named: &str) -> PathBuf {
+        locate_for_writing(named).unwrap_or_else(|error| {
+            self.conflict(key, error.to_string());
+            PathBuf::new()
+        })
+    }
+
     /// The parsed elements of a list. Invalid ones are reported with the expected `form`.
     pub(crate) fn parsed<T>(
         &mut self,
@@ -235,6 +257,17 @@ impl Reader {
         let value = if is_secret(key) { HIDDEN.to_owned() } else { value };
         let origin = self.origin(key);
         self.errors.push(ConfigError::Conflict { key, value, origin, why: why.into() });
+    }
+
+    /// A conflict at one listener, with the value and the source that count there.
+    pub(crate) fn conflict_at(&mut self, listener: &str, key: &'static str, why: &str) {
+        let prefix = format!("listener.name.{}.", listener.to_ascii_lowercase());
+        let is_own = |name: &String| name.starts_with(&prefix) && name.ends_with(key);
+        let own = self.given.iter().find(|(name, _)| is_own(name)).map(|(_, given)| given.clone());
+        let why = format!("{listener}: {why}");
+        let Some(Given { value, origin }) = own else { return self.conflict(key, why) };
+        let value = if is_secret(key) { HIDDEN.to_owned() } else { value };
+        self.errors.push(ConfigError::Conflict { key, value, origin, why });
     }
 
     pub(crate) fn warn(&mut self, key: &'static str, message: impl Into<String>) {

@@ -12,9 +12,11 @@ use kraft_model::metadata::{Endpoint, ScramMechanism, SecurityProtocol};
 use kraft_sasl::oauth::{self, TokenRules, unsigned};
 use kraft_sasl::{Jaas, JaasFile, JavaOptions, Mechanism, PLAIN_MODULE};
 
+use super::lacking_logins::LackingLogin;
 use super::reader::Reader;
 
-const MECHANISMS: &str = "sasl.enabled.mechanisms";
+pub(super) const MECHANISMS: &str = "sasl.enabled.mechanisms";
+const KERBEROS: &str = "GSSAPI";
 const JAAS: &str = "sasl.jaas.config";
 const FILE: &str = JaasFile::PROPERTY;
 const AT_BROKERS: &str = "sasl.mechanism.inter.broker.protocol";
@@ -197,10 +199,12 @@ fn unsigned_tokens(
     modules: &[Jaas],
 ) -> Option<Tokens> {
     let rules = match modules {
-        _ if has_own_validator(reader, listener) => Err(
-            "sasl.server.callback.handler.class checks the tokens, and kraft runs no Java classes: \
-             set sasl.oauthbearer.jwks.endpoint.url=file:PATH",
-        ),
+        _ if has_own_validator(reader, listener) => {
+            let why = "sasl.server.callback.handler.class checks the tokens, and kraft runs no Java classes: \
+                       set sasl.oauthbearer.jwks.endpoint.url=file:PATH";
+            note_lack(reader, listener, Mechanism::OAuthBearer.name(), why);
+            Err(why)
+        }
         [module] => unsigned::Rules::of(module),
         _ => Err("for unsigned tokens the section must have one class; give the other mechanisms \
                   their own sasl.jaas.config"),
@@ -249,11 +253,13 @@ fn tokens(reader: &mut Reader, listener: &str) -> Option<Tokens> {
              unsecuredLoginStringClaim_sub=\"admin\" to the listener's OAuthBearerLoginModule"
         );
         reader.missing(KEYS, &why);
+        note_lack(reader, listener, Mechanism::OAuthBearer.name(), &format!("{KEYS}: {why}"));
         return None;
     };
     let Some(file) = oauth::file_path(&url) else {
         let why = "kraft does not download keys: copy them to a file regularly, and set file:PATH";
-        reader.conflict(KEYS, format!("{listener}: {why}"));
+        reader.conflict_at(listener, KEYS, why);
+        note_lack(reader, listener, Mechanism::OAuthBearer.name(), &format!("{KEYS}: {why}"));
         return None;
     };
     if rules.audiences.is_empty() {
@@ -271,6 +277,8 @@ fn mechanisms(reader: &mut Reader, listener: &str) -> Vec<Mechanism> {
     let Some(text) = reader.of_listener(listener, MECHANISMS) else {
         let why = format!("clients log in at {listener}: choose one or more of {known}");
         reader.missing(MECHANISMS, &why);
+        let why = format!("kraft lacks this default of Kafka: set {MECHANISMS} to one of {known}");
+        note_lack(reader, listener, KERBEROS, &why);
         return Vec::new();
     };
     let mut mechanisms = Vec::new();
@@ -278,12 +286,22 @@ fn mechanisms(reader: &mut Reader, listener: &str) -> Vec<Mechanism> {
         match Mechanism::from_name(&name.to_ascii_uppercase()) {
             Some(mechanism) => mechanisms.push(mechanism),
             None => {
-                let why = format!("{listener}: kraft does not have {name}; expected {known}");
-                reader.conflict(MECHANISMS, why);
+                let why = format!("kraft does not have {name}; expected {known}");
+                reader.conflict_at(listener, MECHANISMS, &why);
+                // Kafka would not start with any other name, either.
+                if name.eq_ignore_ascii_case(KERBEROS) {
+                    note_lack(reader, listener, KERBEROS, &why);
+                }
             }
         }
     }
     mechanisms
+}
+
+fn note_lack(reader: &mut Reader, listener: &str, mechanism: &'static str, why: &str) {
+    let enabled = reader.of_listener(listener, MECHANISMS).unwrap_or_default();
+    let (listener, why) = (listener.to_owned(), why.to_owned());
+    reader.lacking_logins.push(LackingLogin { listener, mechanism, enabled, why });
 }
 
 /// The options `user_NAME="PASSWORD"` of a module for PLAIN.

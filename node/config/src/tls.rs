@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use kraft_base::secure::PrincipalRules;
 use kraft_model::metadata::config::node_key;
 use kraft_model::metadata::{Endpoint, SecurityProtocol};
+use kraft_platform::stand_in::locate;
 use kraft_tls::{Invalid, Settings};
 
 use super::reader::Reader;
@@ -41,7 +42,7 @@ impl PeerTls {
 pub(super) fn of_peers(reader: &mut Reader) -> Option<PeerTls> {
     let is_optional = reader.text("peer.tls.mode").as_deref() == Some("optional");
     const KEYS: [&str; 3] = ["peer.tls.ca", "peer.tls.certificate", "peer.tls.key"];
-    match KEYS.map(|key| reader.text(key).map(PathBuf::from)) {
+    match KEYS.map(|key| reader.text(key).map(locate)) {
         [Some(ca), Some(certificate), Some(key)] => {
             Some(PeerTls { ca, certificate, key, is_optional })
         }

@@ -7,6 +7,7 @@ use std::time::{Duration, SystemTime};
 use kraft_base::limits::CERTIFICATE_LIFE;
 use kraft_config::PeerTls;
 use kraft_platform::spawn_blocking;
+use kraft_platform::stand_in::locate_for_writing;
 use kraft_storage::replace_file;
 use kraft_tls::{Client, Facts};
 use tokio::time::sleep;
@@ -75,7 +76,10 @@ impl Renewal {
             None => self.ask_controllers(name, own).await?,
         };
         let target = path.clone();
-        let written = spawn_blocking(move || replace_file(&target, certificate.as_bytes())).await;
+        let written = spawn_blocking(move || {
+            replace_file(&locate_for_writing(target)?, certificate.as_bytes())
+        })
+        .await;
         written.unwrap_or_else(|ended| Err(ended.into())).map_err(|error| {
             let why = format!("{error}; the node must be able to write to its directory");
             IssuingError::file(path, why)

@@ -13,6 +13,7 @@ use kraft_base::limits::{REGISTRY_BODIES, REGISTRY_BODY, REGISTRY_CONNECTIONS};
 use kraft_base::registry::{ApiRequest, ApiResponse};
 use kraft_model::access::{Client, Operation};
 use kraft_model::schemas::SCHEMAS_TOPIC;
+use kraft_platform::stand_in::StandIn;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use crate::api::{Call, Error, Route, code};
@@ -39,7 +40,7 @@ pub trait Gate: 'static {
 pub enum Hosts {
     Any,
     /// It answers under the names that no site of the Internet can have, and under these. `*` stands
-    /// for all.
+    /// for all. In a stand-in it also answers under the names of the containers.
     PrivateAnd(Vec<String>),
 }
 
@@ -47,7 +48,11 @@ impl Hosts {
     fn check(&self, name: &HostName) -> Result<(), Error> {
         let Hosts::PrivateAnd(allowed) = self else { return Ok(()) };
         let allows = |entry: &String| entry == "*" || entry.eq_ignore_ascii_case(name.as_str());
-        if name.is_private() || allowed.iter().any(allows) {
+        let is_container = |own: &StandIn| own.is_name_in_project(name.as_str());
+        if name.is_private()
+            || allowed.iter().any(allows)
+            || StandIn::of_this_process().is_some_and(is_container)
+        {
             return Ok(());
         }
         let message = format!(

@@ -18,6 +18,7 @@ use kraft_config::NodeConfig;
 use kraft_model::access::{Client, Operation, ResourceType};
 use kraft_model::schemas::SCHEMAS_TOPIC;
 use kraft_platform::Socket;
+use kraft_platform::stand_in::StandIn;
 use kraft_protocol::{Authorizer, Backend, Encryption, Resource};
 use kraft_registry::api::Call;
 use kraft_registry::{Gate, Hosts, Router, routes_for_hosts};
@@ -62,6 +63,8 @@ fn socket(config: &NodeConfig) -> Result<Option<Socket>, NodeError> {
 /// Other machines reach a registry through balancers and services whose names the node cannot know.
 fn hosts(config: &NodeConfig, is_local: bool) -> Hosts {
     let allowed = &config.registry.allowed_hosts;
+    // A stand-in is reached only from this machine.
+    let is_local = is_local || StandIn::of_this_process().is_some();
     if !is_local && allowed.is_empty() {
         return Hosts::Any;
     }

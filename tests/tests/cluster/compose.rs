@@ -13,34 +13,39 @@ use serde_json::Value;
 const SHOP: &str = include_str!("../../containers/shop.yaml");
 const ORDERS: [&str; 4] = ["consume", "orders", "--from-beginning", "--exit-at-end"];
 
-fn project(file: &str) -> Local {
+pub fn project(file: &str) -> Local {
     let local = Local::empty();
     write(&local, "compose.yaml", file);
     local
 }
 
-fn write(local: &Local, name: &str, text: &str) {
+pub fn write(local: &Local, name: &str, text: &str) {
     fs::write(local.dir.path().join(name), text).expect("the directory is ours");
 }
 
-fn compose(local: &Local, arguments: &str) -> String {
+pub fn compose(local: &Local, arguments: &str) -> String {
     let arguments = Vec::from_iter(["compose"].into_iter().chain(arguments.split(' ')));
     String::from_utf8(local.run(&arguments)).expect("text")
 }
 
 fn get(local: &Local, service: &str, path: &str) -> String {
+    get_at_host(local, service, "localhost", path)
+}
+
+/// The response at the first published port of a service, to a request that names this host.
+pub fn get_at_host(local: &Local, service: &str, host: &str, path: &str) -> String {
     let rows = local.json(&["compose", "ps", service]);
     let (address, _) =
         rows[0]["ports"][0].as_str().and_then(|port| port.split_once("->")).expect("a port");
     let (mut server, mut response) =
         (TcpStream::connect(address).expect("it is published"), String::new());
-    write!(server, "GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+    write!(server, "GET {path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n")
         .expect("it reads");
     server.read_to_string(&mut response).expect("it responds");
     response
 }
 
-fn is_clean(local: &Local) -> bool {
+pub fn is_clean(local: &Local) -> bool {
     let projects = local.dir.path().join("state/kraft/compose");
     !local.cluster_dir().exists() && projects.read_dir().into_iter().flatten().count() == 0
 }

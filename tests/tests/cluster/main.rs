@@ -10,6 +10,8 @@ mod bad_input;
 mod clients;
 mod clock;
 mod compose;
+mod compose_confinement;
+mod compose_verdicts;
 mod crash_test;
 mod crash_test_services;
 mod damage;

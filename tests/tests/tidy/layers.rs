@@ -6,7 +6,7 @@ use super::read;
 const LAYERS: &[&[&str]] = &[
     &["kraft-text", "kraft-varint"],
     &["kraft-model", "kraft-platform", "kraft-messages", "kraft-kafka"],
-    &["kraft-check", "kraft-records", "kraft-sasl", "kraft-tls"],
+    &["kraft-check", "kraft-records", "kraft-sasl", "kraft-shell", "kraft-tls"],
     &["kraft-storage", "kraft-client"],
     &["kraft-base", "kraft-output", "kraft-tests"],
     &["kraft-config", "kraft-schemas"],
@@ -33,6 +33,7 @@ const USERS: &[(&str, &[&str])] = &[
     ("kraft-protocol", &["kraft-node", "kraft-fuzz"]),
     ("kraft-broker", &["kraft-node"]),
     ("kraft-registry", &["kraft-node", "kraft-fuzz"]),
+    ("kraft-shell", &["kraft-docker", "kraft-fuzz"]),
     ("kraft-tools", &["kraft"]),
     ("kraft-node", &["kraft", "kraft-simulation"]),
     (

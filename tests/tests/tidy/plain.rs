@@ -2,11 +2,12 @@
 
 use super::sources;
 
-const PLAIN: [&str; 9] = [
+const PLAIN: [&str; 10] = [
     "cli/crash",
     "cli/docker",
     "cli/durability",
     "cli/output",
+    "cli/shell",
     "cli/verdict",
     "node/isolation",
     "node/registry",

@@ -109,7 +109,8 @@ fn look_up(kind: &str, place: &str) -> Result<String, String> {
     match (kind, place.split_once(':')) {
         ("env", _) => {
             let name = place.trim_start_matches(':');
-            std::env::var(name).map_err(|_| format!("the variable {name} is not set"))
+            kraft_platform::stand_in::variable(name)
+                .ok_or_else(|| format!("the variable {name} is not set"))
         }
         ("file", Some((path, key))) => {
             let all = parse_properties(&read(Path::new(path))?)

@@ -45,6 +45,7 @@ pub fn with_javas_tls(properties: &[(String, String)], prefix: &str) -> Result<P
 
 /// Reads a file, or the certificates in a directory such as `/etc/ssl/certs`.
 fn read_pem(path: &Path) -> io::Result<String> {
+    let path = &kraft_platform::stand_in::locate(path);
     if !path.is_dir() {
         return read_properties(path);
     }

@@ -10,7 +10,7 @@ use kraft_admin::block_on;
 use kraft_admin::signals::Signals;
 use kraft_docker::compose::{
     self, Client, Exec, Lifetime, LogOptions, Plan, Project, Recreation, ServiceRow, Sources,
-    StartOptions,
+    StartOptions, Started,
 };
 use kraft_docker::{ClusterOptions, DockerApi, Home, Options, Purpose};
 use kraft_local::program::this_binary;
@@ -147,7 +147,8 @@ async fn up(args: &ComposeArgs, up: &Up) -> Result<(), Failure> {
         );
         home.stop()?;
     }
-    if home.engine()?.is_none() {
+    let is_new = home.engine()?.is_none();
+    if is_new {
         let mut engine = Command::new(this_binary()?);
         home.start_in_background(
             engine.args(["compose", "-p", &project.name, "engine"]).arg(&cluster_dir),
@@ -168,16 +169,20 @@ async fn up(args: &ComposeArgs, up: &Up) -> Result<(), Failure> {
     let shown = signals.unless(async {
         let options =
             StartOptions { waits_for_all: up.wait, limit: Duration::from_secs(up.wait_timeout) };
-        if let Err(failure) = compose::start(&client, &plan, &options).await {
+        let started = compose::start(&client, &plan, &options).await.map_err(|failure| {
             plan.left_out(&written).inspect(|left_out| notice(left_out));
-            return Err(failure.next(format!(
+            failure.next(format!(
                 "see 'kraft compose{written} logs'; 'kraft compose{written} down' ends the project"
-            )));
+            ))
+        })?;
+        let summary = compose::summary(&client, &plan, &cluster_dir, up.services.is_empty()).await;
+        if summary.is_err() && is_new {
+            // A ZooKeeper without its broker serves nobody.
+            home.stop()?;
         }
-        let summary =
-            compose::summary(&client, &plan, &cluster_dir, up.services.is_empty()).await?;
+        let summary = summary?;
         line(table_of(&compose::rows(&client, &[]).await?).trim_end())?;
-        line(&format!("\nready after {}", duration(began.elapsed())))?;
+        line(&format!("\n{}", verdict(&started, began.elapsed())))?;
         summary.iter().chain(&plan.left_out(&written)).try_for_each(|text| line(text))?;
         if is_detached {
             return line(&format!(
@@ -204,6 +209,15 @@ async fn up(args: &ComposeArgs, up: &Up) -> Result<(), Failure> {
     Err(Failure::Command(code))
 }
 
+fn verdict(started: &Started, took: Duration) -> String {
+    let took = duration(took);
+    if started.not_ready.is_empty() {
+        return format!("ready after {took}");
+    }
+    let names = Vec::from_iter(started.not_ready.iter().map(String::as_str)).join(", ");
+    format!("started in {took}, but not ready: {names} (see the warnings)")
+}
+
 /// Other commands look for `.kraft` here and above. So it goes into the project's directory if that is one of these.
 fn cluster_dir(project: &Project, up: &Up) -> Result<PathBuf, Failure> {
     let here = std::env::current_dir().doing(|| "cannot use the working directory".to_owned())?;
@@ -223,7 +237,7 @@ async fn start_again(
         client.stop(&services, seconds).await?;
     }
     let options = StartOptions { waits_for_all: false, limit: Duration::from_secs(WAIT_SECONDS) };
-    compose::start(&client, &plan, &options).await
+    compose::start(&client, &plan, &options).await.map(drop)
 }
 
 async fn down(args: &ComposeArgs, deletes_volumes: bool, seconds: u32) -> Result<(), Failure> {

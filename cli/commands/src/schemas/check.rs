@@ -264,7 +264,8 @@ impl CheckArgs {
 
 /// The directory that lies to the `old` schema as `include` does to the `new` one: `old/lib` for `new/lib`.
 fn earlier_include(include: &Path, new: &Path, old: &Path) -> Option<PathBuf> {
-    let [include, new, old] = [include, new, old].map(|path| path.canonicalize().ok());
+    let [include, new, old] =
+        [include, new, old].map(|path| kraft_platform::stand_in::canonicalize(path).ok());
     let (include, new, old) = (include?, new?, old?);
     // Only what lies within the two checkouts corresponds, and their paths end alike.
     let alike = new.iter().rev().zip(old.iter().rev()).take_while(|(new, old)| new == old).count();

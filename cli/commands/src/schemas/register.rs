@@ -48,7 +48,7 @@ impl RegisterArgs {
                 }
                 output.answer(&entry, |entry| line(subject, entry))
             }
-            None if Path::new(subject).is_dir() => {
+            None if kraft_platform::stand_in::locate(subject).is_dir() => {
                 self.register_tree(target, &registry()?, output).await
             }
             None => Err(Failure::usage(format!("cannot register '{subject}'"))

@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use super::{describe, streams};
 use crate::container::kind::Kind;
 use crate::container::process::wait_for_exit;
-use crate::container::request::mounts;
+use crate::container::spec::{self, Endpoint};
 use crate::container::{Container, files, health, new_id};
 use crate::engine::{Engine, Exec};
 use crate::filters::{Filters, Property};
@@ -21,8 +21,7 @@ use crate::http::{
     Answer, Query, Request, Response, Route, empty, peek_bytes, peek_json, refusal, response,
     whole, with_json,
 };
-use crate::json::text;
-use crate::networks::{aliases, introduce};
+use crate::networks::introduce;
 use crate::reaper;
 
 /// Docker's default for the time between SIGTERM and SIGKILL.
@@ -127,7 +126,7 @@ fn passes(container: &Container, filters: &Filters) -> bool {
     let mut properties = vec![
         Property { filter: "status", value: describe::status(container) },
         Property { filter: "health", value: health::status(container) },
-        Property { filter: "ancestor", value: container.image_name() },
+        Property { filter: "ancestor", value: &container.spec.image },
     ];
     let mut numbers = Vec::new();
     if describe::status(container) == "exited" {
@@ -139,14 +138,16 @@ fn passes(container: &Container, filters: &Filters) -> bool {
         }
     }
     properties.extend(numbers.iter().map(|(filter, value)| Property { filter, value }));
-    for mount in mounts(&container.request) {
-        properties
-            .extend([mount.source, mount.target].map(|value| Property { filter: "volume", value }));
+    let mounts = container.spec.mounts();
+    for mount in &mounts {
+        properties.extend(
+            [&mount.source, &mount.target].map(|value| Property { filter: "volume", value }),
+        );
     }
     for network in networks.keys() {
         properties.push(Property { filter: "network", value: network });
     }
-    filters.select(&container.id, &container.name(), &container.request["Labels"], &properties)
+    filters.select(&container.id, &container.name(), &container.spec.labels, &properties)
 }
 
 /// All routes below `/containers/ID`. The path of `route` is the part behind the id.
@@ -195,7 +196,7 @@ pub(super) async fn answer(
         }
         ("POST", [action @ ("stop" | "kill" | "pause" | "unpause")]) => {
             let signal = match (*action, query.get("signal")) {
-                ("stop", "") => text(&container.request["StopSignal"]),
+                ("stop", "") => &container.spec.stop_signal,
                 (_, given) => given,
             };
             let signal = signal.trim_start_matches("SIG");
@@ -279,8 +280,8 @@ async fn interrupt(
 
 /// `POST /containers/ID/exec` only notes the command. `POST /exec/ID/start` runs it.
 fn create_exec(engine: &Engine, container: &Rc<Container>, request: Value) -> Answer {
-    let id = new_id();
-    let exec = Exec { container: Rc::clone(container), request, output: watch::Sender::default() };
+    let (id, spec) = (new_id(), spec::read(request)?);
+    let exec = Exec { container: Rc::clone(container), spec, output: watch::Sender::default() };
     engine.execs.borrow_mut().insert(id.clone(), Rc::new(exec));
     with_json(201, &json!({ "Id": id }))
 }
@@ -308,7 +309,8 @@ pub(super) async fn connect(
     request: &Value,
 ) -> Answer {
     let network = engine.networks.name_of(network);
-    container.networks.borrow_mut().insert(network, aliases(&request["EndpointConfig"]));
+    let endpoint: Option<Endpoint> = spec::read(request["EndpointConfig"].clone())?;
+    container.networks.borrow_mut().insert(network, endpoint.unwrap_or_default().names());
     introduce(container, &engine.containers.borrow())?;
     engine.update_relays().await;
     empty(200)
@@ -327,7 +329,7 @@ pub(super) async fn disconnect(engine: &Engine, container: &Container, network: 
 
 /// The refusal of something that only a real container can do, with the way round.
 fn unsupported(container: &Container, what: &str) -> Response {
-    let image = container.image_name();
+    let image = &container.spec.image;
     let why = format!(
         "kraft stands in for this container, and cannot {what}. '--real-image {image}' leaves it to Docker"
     );

@@ -4,17 +4,19 @@
 //! its own.
 
 use kraft_formats::moment::now_ms;
+use kraft_shell::lack_in;
 use kraft_text::date;
 use serde_json::{Map, Value, json};
 
-use crate::container::files::IDLE_MARK;
+use crate::container::files::{ASLEEP_MARK, IDLE_MARK};
 use crate::container::kind::Kind;
-use crate::container::process::lack_in;
-use crate::container::{Container, health, request};
+use crate::container::{Container, health, needs};
 use crate::engine::{Engine, Exec};
+use crate::events::Event;
 use crate::go::rough_duration;
 use crate::networks::{Network, Networks};
 use crate::overview::Overview;
+use crate::volumes::Volume;
 
 pub(super) const ARCHITECTURE: &str = if cfg!(target_arch = "aarch64") { "arm64" } else { "amd64" };
 
@@ -70,13 +72,13 @@ fn status_text(container: &Container) -> String {
 /// Compose compares these with its file, to see whether it must replace the container.
 fn mounts(container: &Container) -> Value {
     let mut mounts = Vec::new();
-    for mount in request::mounts(&container.request) {
+    for mount in container.spec.mounts() {
         let (kind, key) = if mount.is_volume() { ("volume", "Name") } else { ("bind", "Source") };
         mounts.push(json!({
             "Type": kind,
             key: mount.source,
             "Destination": mount.target,
-            "RW": mount.is_volume() && !mount.is_read_only,
+            "RW": mount.is_volume() && !mount.read_only,
         }));
     }
     mounts.into()
@@ -85,17 +87,20 @@ fn mounts(container: &Container) -> Value {
 /// `GET /kraft/containers`
 pub(super) fn overviews(engine: &Engine) -> Value {
     let mut overviews = Vec::new();
-    for container in engine.containers.borrow().iter() {
+    let containers = engine.containers.borrow();
+    for container in containers.iter() {
         let checks = container.health.borrow();
         let last_check = checks.as_ref().and_then(|checks| checks.results.back());
         // Each borrow ends with its statement, because a second one at the same time could be a deadlock.
         let log = container.output.borrow().text();
         let last_lines = container.output.borrow().last_lines();
+        let (lack, is_serving) = (lack_in(&log), container.is_serving());
+        let may_be_stuck = container.is_running() && !is_serving;
         overviews.push(Overview {
             id: container.id.clone(),
             name: container.name(),
-            image: container.image_name().to_owned(),
-            labels: container.request["Labels"].clone(),
+            image: container.spec.image.clone(),
+            labels: container.spec.labels.clone(),
             state: status(container).to_owned(),
             status: status_text(container),
             health: health::status(container).to_owned(),
@@ -103,14 +108,17 @@ pub(super) fn overviews(engine: &Engine) -> Value {
             exit_code: container.run_state().exit_code,
             restarts: container.restarts.get(),
             ports: container.ports.clone(),
-            is_serving: container.is_running()
-                && container.kind.is_ready_by(&log, &container.command().join(" ")),
+            is_serving,
             warnings: log
                 .lines()
                 .filter_map(|line| line.strip_prefix("warning: ").or(lack_in(line)))
                 .map(str::to_owned)
                 .collect(),
             is_idle: container.dir().join(IDLE_MARK).exists(),
+            is_asleep: container.dir().join(ASLEEP_MARK).exists(),
+            lack: lack.map(str::to_owned),
+            times_lacked: lack.map_or(0, |lack| log.matches(lack).count()),
+            unmet_need: if may_be_stuck { needs::unmet(container, &containers) } else { None },
             last_lines,
             node: engine.clusters.node_in(container),
         });
@@ -132,13 +140,13 @@ pub(super) fn summary(container: &Container, networks: &Networks) -> Value {
     json!({
         "Id": container.id,
         "Names": [format!("/{}", container.name())],
-        "Image": container.request["Image"],
+        "Image": container.spec.image,
         "Command": container.command().join(" "),
         "Created": container.created_ms / 1000,
         "State": status(container),
         "Status": status_text(container),
         "Mounts": mounts(container),
-        "Labels": object_or_empty(&container.request["Labels"]),
+        "Labels": container.spec.labels,
         "Ports": ports,
         "HostConfig": { "NetworkMode": container.networks.borrow().keys().next() },
         "NetworkSettings": network_settings(container, networks),
@@ -147,7 +155,7 @@ pub(super) fn summary(container: &Container, networks: &Networks) -> Value {
 
 /// `GET /containers/ID/json`. Most of it repeats the request, with the defaults that clients expect.
 pub(super) fn container(container: &Container, networks: &Networks) -> Value {
-    let mut config = container.request.clone();
+    let mut config = container.as_sent.clone();
     let mut host_config = object_or_empty(&config["HostConfig"].take());
     host_config["PortBindings"] = object_or_empty(&host_config["PortBindings"]);
     if !host_config["NetworkMode"].is_string() {
@@ -156,13 +164,13 @@ pub(super) fn container(container: &Container, networks: &Networks) -> Value {
     // Docker's client for Python returns the output of `run` only with this driver.
     host_config["LogConfig"] = json!({ "Type": "json-file", "Config": {} });
     config["Hostname"] = container.host_name.clone().into();
-    config["Tty"] = (config["Tty"] == true).into();
-    config["Labels"] = object_or_empty(&config["Labels"]);
+    config["Tty"] = container.spec.tty.into();
+    config["Labels"] = json!(container.spec.labels);
     json!({
         "Id": container.id,
         "Name": format!("/{}", container.name()),
         "Created": time(container.created_ms),
-        "Image": config["Image"],
+        "Image": container.spec.image,
         "State": state(container),
         "Config": config,
         "HostConfig": host_config,
@@ -251,6 +259,36 @@ pub(super) fn network(network: &Network) -> Value {
         "Labels": network.labels,
         "IPAM": { "Config": [{ "Gateway": "127.0.0.1", "Subnet": "127.0.0.0/8" }] },
         "Containers": {},
+    })
+}
+
+/// `GET /volumes/NAME`
+pub(super) fn volume(volume: &Volume) -> Value {
+    json!({
+        "Name": volume.name,
+        "Driver": "local",
+        "Scope": "local",
+        "Mountpoint": volume.data.to_string_lossy(),
+        "Labels": volume.labels,
+    })
+}
+
+/// A line of `GET /events`.
+pub(super) fn event(event: &Event) -> Value {
+    let mut attributes = event.attributes.clone();
+    attributes.insert("name".to_owned(), event.container_name.clone());
+    attributes.insert("image".to_owned(), event.image.clone());
+    json!({
+        "Type": "container",
+        "Action": event.action,
+        "Actor": { "ID": event.container_id, "Attributes": attributes },
+        "scope": "local",
+        "time": event.at_ms / 1000,
+        "timeNano": event.at_ms * 1_000_000,
+        // Older clients read these.
+        "status": event.action,
+        "id": event.container_id,
+        "from": event.image,
     })
 }
 

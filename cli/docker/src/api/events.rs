@@ -8,12 +8,12 @@ use futures_util::stream::select;
 use http_body_util::BodyExt;
 use hyper::body::Bytes;
 use kraft_formats::moment::now_ms;
-use serde_json::Value;
 
+use super::describe;
 use crate::engine::Engine;
+use crate::events::Event;
 use crate::filters::{Filters, Property};
 use crate::http::{Answer, Query, Request, no_body, response, streamed};
-use crate::json::text;
 
 /// A response that ends in the past still needs a moment for its events.
 const SHORTEST_RESPONSE: Duration = Duration::from_millis(100);
@@ -24,12 +24,10 @@ pub(super) async fn answer(engine: &Engine, request: Request) -> Answer {
     let (since_ms, until_ms) = (query.time_ms("since"), query.time_ms("until"));
     let wanted_times = since_ms.unwrap_or(0)..=until_ms.unwrap_or(u64::MAX);
     let duration = Duration::from_millis(wanted_times.end().saturating_sub(now_ms()));
-    let is_wanted = move |event: &Value| {
-        let at_ms = event["timeNano"].as_u64().unwrap_or_default() / 1_000_000;
-        ready(wanted_times.contains(&at_ms) && passes(event, &filters))
-    };
+    let is_wanted =
+        move |event: &Event| ready(wanted_times.contains(&event.at_ms) && passes(event, &filters));
     let own = engine.launcher.events.follow(since_ms.or(until_ms).is_some()).filter(is_wanted);
-    let own = own.map(|event| Bytes::from(format!("{event}\n")));
+    let own = own.map(|event| Bytes::from(format!("{}\n", describe::event(&event))));
     let own = own.take_until(tokio::time::sleep(duration.max(SHORTEST_RESPONSE)));
 
     let mut of_real_engine = no_body();
@@ -50,16 +48,14 @@ pub(super) async fn answer(engine: &Engine, request: Request) -> Answer {
     Ok(response(200, "application/json", streamed(select(own, whole_lines))))
 }
 
-fn passes(event: &Value, filters: &Filters) -> bool {
-    let attributes = &event["Actor"]["Attributes"];
-    let (id, name) = (text(&event["id"]), text(&attributes["name"]));
-    let action = text(&event["Action"]);
+fn passes(event: &Event, filters: &Filters) -> bool {
+    let action = &event.action;
     let properties = [
         Property { filter: "type", value: "container" },
-        Property { filter: "image", value: text(&attributes["image"]) },
+        Property { filter: "image", value: &event.image },
         Property { filter: "event", value: action },
         // `health_status` also selects `health_status: healthy`.
         Property { filter: "event", value: action.split(':').next().unwrap_or_default() },
     ];
-    filters.select(id, name, attributes, &properties)
+    filters.select(&event.container_id, &event.container_name, &event.attributes, &properties)
 }

@@ -3,10 +3,10 @@
 //! Requests and responses stay as they are. kraft reads some of them on the way, to learn which
 //! networks need relays, which ports it must forward, and what it must remove at the end.
 
-use serde_json::{Value, json};
-
+use crate::container::spec::{self, ContainerSpec};
 use crate::engine::Engine;
 use crate::http::{Answer, Request, Route, peek_json, refusal};
+use crate::json::labels_of;
 use crate::networks::Network;
 use crate::real::RealEngine;
 
@@ -45,20 +45,23 @@ pub(super) async fn answer(
 }
 
 async fn create_container(engine: &Engine, real: &RealEngine, mut request: Request) -> Answer {
-    let body = peek_json(request.body_mut()).await;
+    // It is for the real engine to refuse a request that is wrong.
+    let Ok(spec) = spec::read::<ContainerSpec>(peek_json(request.body_mut()).await) else {
+        return real.forward(request).await;
+    };
     // The relays come first, so that the container finds the stand-ins as soon as it runs.
-    for network in engine.networks.requested_by(&body).into_keys() {
+    for network in engine.networks.requested_by(&spec).into_keys() {
         engine.networks.note_real_container_in(network);
     }
     engine.update_relays().await;
     if let Some(why) = engine.relays.failure()
-        && names_a_stand_in(engine, &body)
+        && names_a_stand_in(engine, &spec)
     {
         return Ok(refusal(400, &why));
     }
     let mut response = real.forward(request).await?;
     if let Some(id) = peek_json(response.body_mut()).await["Id"].as_str() {
-        engine.note_leftover("containers", id, &body["Labels"]);
+        engine.note_leftover("containers", id, &spec.labels);
     }
     Ok(response)
 }
@@ -67,7 +70,7 @@ async fn create_network(engine: &Engine, real: &RealEngine, mut request: Request
     let body = peek_json(request.body_mut()).await;
     let mut response = real.forward(request).await?;
     if let Some(id) = peek_json(response.body_mut()).await["Id"].as_str() {
-        engine.note_leftover("networks", id, &body["Labels"]);
+        engine.note_leftover("networks", id, &labels_of(&body));
         engine.networks.created.borrow_mut().push(Network::new(id, &body));
     }
     Ok(response)
@@ -75,12 +78,11 @@ async fn create_network(engine: &Engine, real: &RealEngine, mut request: Request
 
 /// Whether the settings of a new container have an address like `kafka:9092`, where `kafka` is a
 /// stand-in in one of its networks.
-fn names_a_stand_in(engine: &Engine, request: &Value) -> bool {
-    let settings = json!([request["Env"], request["Cmd"], request["Entrypoint"]]).to_string();
-    for network in engine.networks.requested_by(request).keys() {
+fn names_a_stand_in(engine: &Engine, spec: &ContainerSpec) -> bool {
+    for network in engine.networks.requested_by(spec).keys() {
         for stand_in in engine.containers.borrow().iter() {
             let names = stand_in.names_in(network);
-            if names.iter().any(|name| settings.contains(&format!("{name}:"))) {
+            if names.iter().any(|name| spec.names_address_at(name)) {
                 return true;
             }
         }

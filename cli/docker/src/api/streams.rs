@@ -107,7 +107,7 @@ pub(super) fn logs(container: &Container, query: &Query) -> Response {
         has_stderr: query.is_set("stderr"),
         followed_run: if query.is_set("follow") { container.run_state().runs } else { 0 },
         has_timestamps: query.is_set("timestamps"),
-        is_terminal: container.request["Tty"] == true,
+        is_terminal: container.spec.tty,
     };
     let next_line = first_wanted_line(&container.output.borrow().lines, query);
     let reader = LogReader { output: container.output.subscribe(), next_line, options };
@@ -145,17 +145,17 @@ pub(super) fn wait(container: &Container, condition: &str) -> Response {
 pub(super) async fn start_exec(exec: &Exec, mut request: Request) -> Answer {
     let is_detached = peek_json(request.body_mut()).await["Detach"] == true;
     let options = LogOptions {
-        has_stdout: exec.request["AttachStdout"] == true,
-        has_stderr: exec.request["AttachStderr"] == true,
+        has_stdout: exec.spec.attach_stdout,
+        has_stderr: exec.spec.attach_stderr,
         followed_run: 1,
         has_timestamps: false,
-        is_terminal: exec.request["Tty"] == true,
+        is_terminal: exec.spec.tty,
     };
     let (input_reader, input_writer) = io::pipe()?;
     exec.container.wait_at_gate().await;
-    let has_input = exec.request["AttachStdin"] == true;
+    let has_input = exec.spec.attach_stdin;
     let input = if has_input { input_reader.into() } else { Stdio::null() };
-    exec.container.exec(&exec.request, input, &exec.output)?;
+    exec.container.exec(exec.container.shell_for(&exec.spec), input, &exec.output)?;
     if is_detached {
         return empty(200);
     }
@@ -172,15 +172,15 @@ pub(super) fn attach(container: &Container, request: Request) -> Answer {
         has_stderr: query.is_set("stderr"),
         followed_run: if query.is_set("stream") { state.present_or_next_run() } else { 0 },
         has_timestamps: false,
-        is_terminal: container.request["Tty"] == true,
+        is_terminal: container.spec.tty,
     };
     let mut writer = None;
-    if query.is_set("stdin") && container.has_input() {
+    if query.is_set("stdin") && container.spec.has_input() {
         let mut input = container.input.borrow_mut();
         if !state.is_running {
             input.prepare()?;
         }
-        writer = input.for_client(container.request["StdinOnce"] == true)?;
+        writer = input.for_client(container.spec.stdin_once)?;
     }
     let next_line = if query.is_set("logs") { 0 } else { container.output.borrow().lines.len() };
     converse(

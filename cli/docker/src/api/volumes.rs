@@ -2,11 +2,12 @@
 
 use serde_json::{Value, json};
 
+use super::describe;
 use crate::container::new_id;
 use crate::engine::Engine;
 use crate::filters::{Filters, Property};
 use crate::http::{Answer, Query, Request, Response, Route, empty, peek_json, refusal, with_json};
-use crate::json::{elements, text};
+use crate::json::{elements, labels_of, text};
 
 /// The path of `route` is the part behind `/volumes`.
 pub(super) async fn answer(engine: &Engine, route: Route<'_>, mut request: Request) -> Answer {
@@ -43,15 +44,16 @@ pub(super) async fn answer(engine: &Engine, route: Route<'_>, mut request: Reque
                 "" => new_id(),
                 given => given.to_owned(),
             };
-            volumes.create(&name, &body["Labels"])?;
-            real.map_or_else(|| with_json(201, &volumes.find(&name).into()), Ok)
+            volumes.create(&name, &labels_of(&body))?;
+            let created = volumes.find(&name).as_ref().map(describe::volume);
+            real.map_or_else(|| with_json(201, &created.into()), Ok)
         }
         (_, _, Some(response)) => Ok(response),
         ("DELETE", [_], None) if query.is_set("force") => empty(204),
         (_, path, None) => {
             let name = path.join("/");
             match volumes.find(&name) {
-                Some(volume) => with_json(200, &volume),
+                Some(volume) => with_json(200, &describe::volume(&volume)),
                 None => Ok(refusal(404, &format!("get {name}: no such volume"))),
             }
         }
@@ -64,8 +66,8 @@ async fn list(engine: &Engine, filters: &Filters, of_real_engine: Option<Respons
         listed = elements(&peek_json(response.body_mut()).await["Volumes"]).to_vec();
     }
     for volume in engine.launcher.volumes.list()? {
-        let is_listed = listed.iter().any(|other: &Value| other["Name"] == volume["Name"]);
-        let name = text(&volume["Name"]);
+        let name = volume.name.as_str();
+        let is_listed = listed.iter().any(|other: &Value| other["Name"] == name);
         let mut properties = vec![Property { filter: "driver", value: "local" }];
         if engine.user_of_volume(name).is_some() {
             properties.push(Property { filter: "dangling", value: "false" });
@@ -73,8 +75,8 @@ async fn list(engine: &Engine, filters: &Filters, of_real_engine: Option<Respons
             // With a real engine, one of its containers may use the volume.
             properties.push(Property { filter: "dangling", value: "true" });
         }
-        if !is_listed && filters.select(name, name, &volume["Labels"], &properties) {
-            listed.push(volume);
+        if !is_listed && filters.select(name, name, &volume.labels, &properties) {
+            listed.push(describe::volume(&volume));
         }
     }
     with_json(200, &json!({ "Volumes": listed }))

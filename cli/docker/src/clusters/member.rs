@@ -42,6 +42,7 @@ pub(super) struct Member {
     /// The ports of the listener for kraft's own commands.
     pub listener: Option<PortMapping>,
     pub listeners: Vec<Listener>,
+    pub serves_legacy_clients: bool,
     /// These tasks publish its ports for kraft's own commands, and copy its log.
     _tasks: Vec<Task>,
 }
@@ -80,7 +81,7 @@ impl Member {
             login_port: None,
         };
         fs::create_dir_all(node.dir(&cluster.path))?;
-        fs::write(node.config(&cluster.path), storage_settings(arrival))?;
+        fs::write(node.config(&cluster.path), storage_settings(arrival)?)?;
         let log = File::create(node.log(&cluster.path))?;
         tasks.push(Task::spawn(copy_log(Rc::clone(container), log)));
         if arrival.is_broker {
@@ -94,6 +95,7 @@ impl Member {
             node,
             listener,
             listeners: arrival.listeners.clone(),
+            serves_legacy_clients: arrival.serves_legacy_clients,
             _tasks: tasks,
         })
     }
@@ -136,16 +138,21 @@ impl Member {
 
 /// The settings from which `kraft status --verify` and `kraft kill --power-failure` learn where and how a node stores
 /// its data. The others are only there to make the file valid.
-fn storage_settings(arrival: &Arrival) -> String {
+fn storage_settings(arrival: &Arrival) -> io::Result<String> {
     let id = arrival.node_id;
     let dir = arrival.data_dir.display().to_string().replace('\\', r"\\");
+    // Commands on this machine would take what follows for another directory, or another key.
+    if dir.contains(|letter: char| letter == ',' || letter.is_control()) {
+        let why = format!("the directory {dir:?} has a comma or a line break");
+        return Err(io::Error::new(io::ErrorKind::InvalidInput, why));
+    }
     let flush = if arrival.flushes_before_ack { "log.flush=before-ack\n" } else { "" };
-    format!(
+    Ok(format!(
         "# The node does not read this file: it has the variables of its container.\n\
          node.id={id}\nlog.dirs={dir}\n{flush}process.roles=broker,controller\n\
          listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0\n\
          controller.listener.names=CONTROLLER\ncontroller.quorum.voters={id}@127.0.0.1:0\n"
-    )
+    ))
 }
 
 /// Writes a container's output to the file in which `kraft logs` looks for it.

@@ -26,6 +26,7 @@ pub(crate) struct Arrival {
     pub listeners: Vec<Listener>,
     pub data_dir: PathBuf,
     pub flushes_before_ack: bool,
+    pub serves_legacy_clients: bool,
     pub default_replication_factor: usize,
     /// The hosts of its controllers, without those that mean its own container.
     pub controller_hosts: Vec<String>,

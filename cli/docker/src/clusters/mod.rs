@@ -77,6 +77,7 @@ impl Clusters {
             has_lost_dir: member.cluster.lock.is_lost(),
             fault: member.fault(),
             listeners: member.listeners.clone(),
+            serves_legacy_clients: member.serves_legacy_clients,
         })
     }
 
@@ -95,11 +96,10 @@ impl Clusters {
 
     /// The port of the page that takes a UI's place: that of a cluster which its settings name, or else of one in its network.
     pub(crate) fn page_for(&self, ui: &Container) -> Option<u16> {
-        let settings = ui.request["Env"].to_string();
         let members = self.members.borrow();
         let nearest = members.iter().max_by_key(|member| {
             let names = member.container.names_seen_by(ui);
-            (names.iter().any(|name| settings.contains(&format!("{name}:"))), !names.is_empty())
+            (names.iter().any(|name| ui.spec.names_address_at(name)), !names.is_empty())
         });
         self.page_of(&nearest?.cluster)
     }

@@ -9,11 +9,11 @@ use kraft_local::cluster::ProcessId;
 use kraft_model::NodeId;
 use kraft_model::access::Principal;
 use kraft_model::metadata::{Endpoint, SecurityProtocol};
-use kraft_output::{Context, Failure};
+use kraft_output::{Context, Failure, notice};
 use kraft_platform::stand_in::{StandIn, is_own_address};
 
 use super::messages::{Arrival, SOCKET, Welcome};
-use crate::container::files::dir_of;
+use crate::container::needs::{Address, Needs};
 use crate::container::node::{advertise_offered_ports, note_process};
 use crate::overview::Listener;
 use crate::ports::PortMapping;
@@ -32,8 +32,13 @@ pub fn enlist(config: &mut NodeConfig) -> Result<Option<UnixStream>, Failure> {
     let unusable = || "cannot use the container's directory".to_owned();
     note_process(container).doing(unusable)?;
     advertise_offered_ports(container, config).doing(unusable)?;
+    needs_of(config).note(container).doing(unusable)?;
+    for closure in &config.closed_logins {
+        // `kraft compose up` shows the lines that begin so.
+        notice(&format!("warning: {closure}"));
+    }
 
-    let socket = dir_of(container).with_file_name(SOCKET);
+    let socket = container.dir().with_file_name(SOCKET);
     name_controller_port(container, config);
     let arrival = arrival(container, config)?;
     let (connection, welcome) =
@@ -46,10 +51,25 @@ pub fn enlist(config: &mut NodeConfig) -> Result<Option<UnixStream>, Failure> {
     Ok(Some(connection))
 }
 
+/// A majority of the voters, or with a dynamic quorum one of its bootstrap servers.
+fn needs_of(config: &NodeConfig) -> Needs {
+    let address = |host: &String| Address { host: host.clone(), port: None };
+    let voters = Vec::from_iter(config.voters.iter().map(|voter| address(&voter.host)));
+    let (addresses, count) = match voters.len() {
+        0 => (config.bootstrap_servers.iter().map(|(host, _)| address(host)).collect(), 1),
+        all => (voters, all / 2 + 1),
+    };
+    let what = match addresses.len() {
+        1 => "its controller".to_owned(),
+        all => format!("{count} of its {all} controllers"),
+    };
+    Needs { what, addresses, count }
+}
+
 /// A broker that is its own controller leaves that port to the system, but kraft's commands must find it.
 fn name_controller_port(container: &StandIn, config: &mut NodeConfig) {
     let [voter] = &mut config.voters[..] else { return };
-    if voter.port != 0 || dir_of(container).join("host-network").exists() {
+    if voter.port != 0 || container.dir().join("host-network").exists() {
         return;
     }
     voter.port = OWN_CONTROLLER_PORT;
@@ -86,7 +106,7 @@ fn arrival(container: &StandIn, config: &NodeConfig) -> Result<Arrival, Failure>
     let formatted = kraft_local::storage::read(&config.metadata_log_dir)?;
     let NodeId(node_id) = config.node_id;
     Ok(Arrival {
-        container_dir: dir_of(container).to_owned(),
+        container_dir: container.dir().to_owned(),
         process: ProcessId::of(std::process::id()),
         node_id,
         cluster_id: formatted.map(|meta| meta.cluster_id).unwrap_or_default(),
@@ -97,6 +117,10 @@ fn arrival(container: &StandIn, config: &NodeConfig) -> Result<Arrival, Failure>
         listeners,
         data_dir: config.metadata_log_dir.clone(),
         flushes_before_ack: config.flush == FlushPolicy::BeforeAck,
+        serves_legacy_clients: config
+            .given
+            .get("legacy.clients.enable")
+            .is_some_and(|value| value == "true"),
     })
 }
 

@@ -11,6 +11,7 @@ use tokio::sync::mpsc;
 
 use super::request::SERVICE_LABEL;
 use crate::container::process::OutputStream;
+use crate::container::spec::{ExecSpec, Words};
 use crate::home::Home;
 use crate::http::{Response, no_body, whole};
 use crate::json::text;
@@ -46,7 +47,7 @@ pub struct Exec<'a> {
 }
 
 pub(super) fn service_of(container: &Overview) -> &str {
-    text(&container.labels[SERVICE_LABEL])
+    container.labels.get(SERVICE_LABEL).map_or("", String::as_str)
 }
 
 fn cannot_ask() -> String {
@@ -169,13 +170,14 @@ impl Client {
         exec: &Exec<'_>,
     ) -> Result<u8, Failure> {
         let failed = || format!("cannot run a command in service '{}'", service_of(container));
-        let request = json!({
-            "Cmd": exec.command,
-            "Env": exec.variables,
-            "WorkingDir": exec.working_dir,
-            "AttachStdin": exec.reads_input,
-            "AttachStdout": true,
-            "AttachStderr": true,
+        let request = json!(ExecSpec {
+            cmd: Words(exec.command.to_vec()),
+            env: exec.variables.to_vec(),
+            working_dir: exec.working_dir.unwrap_or_default().to_owned(),
+            attach_stdin: exec.reads_input,
+            attach_stdout: true,
+            attach_stderr: true,
+            tty: false,
         });
         let created =
             self.call("POST", &format!("/containers/{}/exec", container.id), &request).await;

@@ -1,7 +1,7 @@
 //! Makes the engine's containers those of a plan. It starts none.
 
 use kraft_output::{Context, Failure, notice};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::client::{Client, service_of};
 use super::lifetime::Lifetime;
@@ -29,8 +29,8 @@ pub async fn create(
 ) -> Result<(), Failure> {
     let mut missing = Vec::new();
     for step in &plan.steps {
-        let request = request::of(plan.project, step, &client.home.run_dir());
-        missing.push((step, request.doing(|| cannot_create(step))?));
+        let spec = request::of(plan.project, step, &client.home.run_dir());
+        missing.push((step, spec.doing(|| cannot_create(step))?));
     }
     for container in client.containers(&[]).await? {
         let service = service_of(&container);
@@ -39,7 +39,8 @@ pub async fn create(
             (Some(_), Recreation::Never) => true,
             (Some(_), Recreation::Always | Recreation::WithoutRecords) => false,
             (Some(index), Recreation::IfChanged) => {
-                missing[index].1["Labels"][HASH_LABEL] == container.labels[HASH_LABEL]
+                let (_, spec) = &missing[index];
+                spec.labels.get(HASH_LABEL) == container.labels.get(HASH_LABEL)
             }
             (None, _) if plan.project.defined.services.contains_key(service) => {
                 plan.steps.iter().all(|step| step.service_name != service)
@@ -58,7 +59,7 @@ pub async fn create(
             missing.remove(index);
         }
     }
-    for (step, request) in missing {
+    for (step, spec) in missing {
         if let Recreation::WithoutRecords = recreation {
             let path = format!(
                 "/volumes/{}?force=1",
@@ -67,7 +68,7 @@ pub async fn create(
             client.call("DELETE", &path, &Value::Null).await.doing(|| cannot_create(step))?;
         }
         let path = format!("/containers/create?name={}", step.container_name);
-        client.call("POST", &path, &request).await.doing(|| cannot_create(step))?;
+        client.call("POST", &path, &json!(spec)).await.doing(|| cannot_create(step))?;
     }
     Ok(())
 }

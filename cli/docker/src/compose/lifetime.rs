@@ -3,7 +3,6 @@
 use kraft_output::{Context, Failure};
 
 use crate::home::Home;
-use crate::json::text;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Lifetime {
@@ -27,7 +26,7 @@ impl Lifetime {
     /// The names of a project's volumes of this kind.
     pub fn volumes_in(self, home: &Home) -> Result<Vec<String>, Failure> {
         let volumes = home.volumes().list().doing(|| "cannot list the volumes".to_owned())?;
-        let names = volumes.iter().map(|volume| text(&volume["Name"]).to_owned());
+        let names = volumes.into_iter().map(|volume| volume.name);
         Ok(names.filter(|name| name.starts_with(&self.volume_for(""))).collect())
     }
 

@@ -7,10 +7,8 @@ use kraft_output::{Context, Failure, duration, notice};
 use serde_json::Value;
 
 use super::client::{Client, Exec};
-use super::file::Condition;
-use super::plan::{Plan, Role, Step};
-use crate::container::process::lack_in;
-use crate::overview::Overview;
+use super::member::Member;
+use super::plan::{Plan, Role};
 
 /// The pause between two looks at the containers grows with the time that the start has taken.
 const FIRST_POLL: Duration = Duration::from_millis(5);
@@ -21,8 +19,6 @@ const HEAD_START: Duration = Duration::from_secs(5);
 const GLANCE: Duration = Duration::from_secs(1);
 /// The user learns what takes longer than this.
 const SILENCE: Duration = Duration::from_secs(3);
-/// A container that its policy has restarted so often counts as failed.
-const RESTARTS: u32 = 4;
 
 pub struct StartOptions {
     /// Whether it also waits for health checks, and for jobs to succeed.
@@ -30,101 +26,26 @@ pub struct StartOptions {
     pub limit: Duration,
 }
 
-/// A step, and the present state of its container.
-#[derive(Clone, Copy)]
-struct Member<'a> {
-    step: &'a Step<'a>,
-    container: &'a Overview,
-    /// Whether this command has started it, or has found it running.
-    is_started: bool,
-}
-
-impl Member<'_> {
-    fn has_ended(&self) -> bool {
-        self.is_started
-            && (self.container.state == "exited"
-                || self.container.state == "restarting" && self.container.restarts >= RESTARTS)
-    }
-
-    fn has_failed(&self) -> bool {
-        self.has_ended() && self.container.exit_code != 0
-    }
-
-    fn is_server(&self) -> bool {
-        self.step.role == Role::Server || self.container.node.is_some() || self.container.is_serving
-    }
-
-    fn is_starting_server(&self) -> bool {
-        self.is_started && self.is_server() && !self.container.is_serving && !self.has_ended()
-    }
-
-    /// What the shell lacks for the health check of a server that is ready. That check would never pass.
-    fn lack_of_check(&self) -> Option<&str> {
-        let Overview { health, health_output, is_serving, .. } = self.container;
-        lack_in(health_output).filter(|_| *is_serving && health != "healthy")
-    }
-
-    /// Whether a condition holds now. It is an error if it never will.
-    fn meets(&self, condition: Condition) -> Result<bool, Failure> {
-        match (condition, self.container.health.as_str()) {
-            _ if !self.is_started => Ok(false),
-            (Condition::Started, _) => Ok(true),
-            (Condition::Completed, _) if !self.has_failed() => Ok(self.has_ended()),
-            _ if self.has_ended() => Err(self.exit()),
-            _ if self.container.state == "restarting" => Ok(false),
-            // Some images have a check of their own.
-            (_, "none") => Ok(!self.is_starting_server()),
-            _ if self.lack_of_check().is_some() => Ok(true),
-            (_, "unhealthy") => Err(self.failure("is unhealthy")),
-            (_, health) => Ok(health == "healthy"),
-        }
-    }
-
-    /// Whether its health check has passed, and it has ended if it is a job.
-    fn is_done(&self) -> Result<bool, Failure> {
-        let is_job = self.step.role == Role::Job
-            && !self.is_server()
-            && self.container.health != "healthy"
-            && !self.container.is_idle;
-        self.meets(if is_job || self.has_ended() {
-            Condition::Completed
-        } else {
-            Condition::Healthy
-        })
-    }
-
-    fn exit(&self) -> Failure {
-        self.failure(&format!("has ended with exit code {}", self.container.exit_code))
-    }
-
-    fn failure(&self, what: &str) -> Failure {
-        let Overview { health, health_output, last_lines, is_serving, .. } = self.container;
-        let name = self.step.service_name;
-        let why = if *is_serving && !matches!(&health[..], "none" | "healthy") {
-            format!(
-                "it serves, but its health check fails, with the output '{}'",
-                health_output.trim()
-            )
-        } else if last_lines.is_empty() {
-            "it has printed nothing".to_owned()
-        } else {
-            format!("its log ends with:{last_lines}")
-        };
-        Failure::new(format!("service '{name}' {what}")).because(why)
-    }
+/// What has come of a start that has not failed.
+#[derive(Default)]
+pub struct Started {
+    /// The services that have failed, or cannot become ready. A warning has said why. With
+    /// [`StartOptions::waits_for_all`] there are none.
+    pub not_ready: BTreeSet<String>,
 }
 
 pub async fn start(
     client: &Client,
     plan: &Plan<'_>,
     options: &StartOptions,
-) -> Result<(), Failure> {
+) -> Result<Started, Failure> {
     let began = Instant::now();
     let mut progress = Progress {
         client,
         options,
         started: BTreeSet::new(),
         told: BTreeSet::new(),
+        outcome: Started::default(),
         last_server_start: began,
         last_change: began,
     };
@@ -146,7 +67,7 @@ pub async fn start(
         if progress.start_next(&members).await? {
             continue;
         }
-        let Some(awaited) = progress.awaited(&members)? else { return Ok(()) };
+        let Some(awaited) = progress.awaited(&members)? else { return Ok(progress.outcome) };
         if began.elapsed() > options.limit {
             return Err(awaited.failure(&format!(
                 "is not ready after {} (--wait-timeout)",
@@ -172,6 +93,7 @@ struct Progress<'a> {
     /// The ids of the containers that need no start.
     started: BTreeSet<String>,
     told: BTreeSet<String>,
+    outcome: Started,
     last_server_start: Instant,
     /// The last time at which a container was still to start, or a server to become ready.
     last_change: Instant,
@@ -190,7 +112,7 @@ impl Progress<'_> {
         if let Some(server) =
             members.iter().find(|member| member.is_server() && member.has_failed())
         {
-            return Err(server.exit());
+            return Err(server.end());
         }
         let mut due = Vec::new();
         for member in members.iter().filter(|member| !member.is_started) {
@@ -199,7 +121,7 @@ impl Progress<'_> {
             }
         }
         let jobs_wait = self.last_server_start.elapsed() < HEAD_START
-            && members.iter().any(Member::is_starting_server);
+            && members.iter().any(Member::is_on_its_way);
         let server = due.iter().find(|member| member.is_server());
         let Some(member) = server.or(due.first().filter(|_| !jobs_wait)) else { return Ok(false) };
         let failed = || format!("cannot start service '{}'", member.step.service_name);
@@ -220,29 +142,33 @@ impl Progress<'_> {
         Ok(true)
     }
 
+    /// Tells what the containers have reported. A fault that only the user can end is a failure.
+    fn pass_on_reports(&mut self, member: &Member<'_>) -> Result<(), Failure> {
+        let name = member.step.service_name;
+        if let Some(fault) = member.container.node.as_ref().and_then(|node| node.fault.as_ref()) {
+            return Err(Failure::new(format!("service '{name}' is not ready")).because(fault));
+        }
+        if let Some(lack) = member.lack_of_check() {
+            self.tell(format!(
+                "warning: service '{name}' is ready, and counts as healthy without its check: {lack}"
+            ));
+        }
+        for warning in &member.container.warnings {
+            self.tell(format!("warning: service '{name}': {warning}"));
+        }
+        Ok(())
+    }
+
     /// A container for which the command must still wait.
     fn awaited<'a>(&mut self, members: &[Member<'a>]) -> Result<Option<Member<'a>>, Failure> {
-        let mut needed = members.iter().copied().find(Member::is_starting_server);
         for member in members {
-            let name = member.step.service_name;
-            if let Some(fault) = member.container.node.as_ref().and_then(|node| node.fault.as_ref())
-            {
-                return Err(Failure::new(format!("service '{name}' is not ready")).because(fault));
-            }
-            if let Some(lack) = member.lack_of_check() {
-                self.tell(format!("warning: service '{name}' is ready, and counts as healthy without its check: {lack}"));
-            }
-            for warning in &member.container.warnings {
-                self.tell(format!("warning: service '{name}': {warning}"));
-            }
-            if !member.is_started && needed.is_none() {
-                needed = unmet_dependency(member, members)?.or(Some(*member));
-            }
+            self.pass_on_reports(member)?;
         }
-        if needed.is_some() {
+        if let Some(needed) = needed(members)? {
             self.last_change = Instant::now();
-            return Ok(needed);
+            return Ok(Some(needed));
         }
+        self.outcome.not_ready.clear();
         let is_glancing = self.last_change.elapsed() < GLANCE;
         let mut wanted = None;
         for member in members {
@@ -255,11 +181,34 @@ impl Progress<'_> {
                 Ok(false) if self.options.waits_for_all || is_glancing => wanted = Some(*member),
                 Ok(_) => {}
                 Err(failure) if self.options.waits_for_all => return Err(failure),
-                Err(failure) => self.tell(failure.to_string().replacen("error", "warning", 1)),
+                Err(failure) => {
+                    self.outcome.not_ready.insert(member.step.service_name.to_owned());
+                    self.tell(failure.to_string().replacen("error", "warning", 1));
+                }
             }
         }
         Ok(wanted)
     }
+}
+
+/// A container that must make progress before all are started, and all servers are ready.
+///
+/// A server that lacks its peers is none: if nothing else is under way, nothing will bring them.
+fn needed<'a>(members: &[Member<'a>]) -> Result<Option<Member<'a>>, Failure> {
+    if let Some(server) = members.iter().find(|member| member.is_on_its_way()) {
+        return Ok(Some(*server));
+    }
+    let mut dead_end = None;
+    for member in members.iter().filter(|member| !member.is_started) {
+        match unmet_dependency(member, members)? {
+            None => return Ok(Some(*member)),
+            // This loop comes to that one, too.
+            Some(other) if !other.is_started => {}
+            Some(other) if other.dead_end().is_some() => dead_end = other.dead_end(),
+            Some(other) => return Ok(Some(other)),
+        }
+    }
+    dead_end.map_or(Ok(None), Err)
 }
 
 fn unmet_dependency<'a>(

@@ -1,6 +1,6 @@
 //! What `kraft compose up` and `ps` say of a project's containers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use kraft_local::cluster::SupervisorState;
@@ -107,7 +107,7 @@ pub async fn summary(
     if clusters.is_empty() && needs_broker && !may_get_broker {
         return Err(plan.without_kafka());
     }
-    let mut lines = Vec::new();
+    let mut lines = Vec::from_iter(answers_as(&containers));
     for (&dir, addresses) in &clusters {
         if clusters.len() > 1 {
             let is_in_it = |container: &&Overview| {
@@ -130,6 +130,28 @@ pub async fn summary(
         }
     }
     Ok([lines, notes].concat())
+}
+
+/// The line that says which Kafka the brokers are, whatever their tags ask for.
+fn answers_as(containers: &[Overview]) -> Option<String> {
+    let (mut current, mut with_legacy) = (BTreeSet::new(), BTreeSet::new());
+    for container in containers {
+        let Some(node) = container.node.as_ref().filter(|node| !node.listeners.is_empty()) else {
+            continue;
+        };
+        let images = if node.serves_legacy_clients { &mut with_legacy } else { &mut current };
+        images.insert(container.image.as_str());
+    }
+    let mut parts = Vec::new();
+    for (images, kafka) in [
+        (current, "Kafka 4.3"),
+        (with_legacy, "Kafka 4.3, and to older clients as Kafka 3.9 (legacy.clients.enable),"),
+    ] {
+        if !images.is_empty() {
+            parts.push(format!("as {kafka} in place of {}", Vec::from_iter(images).join(", ")));
+        }
+    }
+    (!parts.is_empty()).then(|| format!("kraft answers {}", parts.join("; and ")))
 }
 
 /// The addresses at which a client on this machine can use a broker. Without one, it warns.

@@ -1,78 +1,70 @@
-//! The files of a container, which are ordinary files in its directory.
+//! What the engine does with the files of a container: writes, mounts, packs and unpacks them.
 //!
-//! A mount is a symbolic link to a volume, or to the user's file or directory. Nothing here writes
-//! through the second kind, so a container cannot change the user's files.
+//! `kraft_platform::stand_in` says where they are on this machine, and which may be written.
 
 use std::fs::{self, File};
-use std::io::{self, ErrorKind, Read};
+use std::io::{self, Read};
 use std::os::unix::fs::symlink;
 use std::path::Path;
 
 use flate2::read::GzDecoder;
-use kraft_platform::stand_in::StandIn;
+use kraft_platform::stand_in::{StandIn, read_only_volume};
 
-use crate::volumes::is_volume;
+use super::kind::Kind;
+use super::spec::{ContainerSpec, Labels};
+use crate::volumes::Volumes;
 
 /// This file in a container's directory says that its script only sleeps from now on.
 pub(crate) const IDLE_MARK: &str = "idle";
+/// This one says that it sleeps for ever, and runs nothing in the background.
+pub(crate) const ASLEEP_MARK: &str = "asleep";
 /// This file says that the container's node has become ready. Its ports are open earlier.
 pub(crate) const READY_MARK: &str = "node-ready";
 /// A volume at this path gets a node's data, unless there is one at the image's own place for that.
 pub(crate) const SPARE_DATA_DIR: &str = "/var/lib/kraft-compose";
 const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 
-/// The directory of a container on this machine. The files that its processes see are in a folder
-/// below it, so kraft can keep its own notes here.
-pub(crate) fn dir_of(container: &StandIn) -> &Path {
-    let StandIn(dir) = container;
-    dir
-}
-
-/// The outermost link to the user's files on the way to `path`, which is on this machine.
-pub(crate) fn bind_mount_of<'a>(container: &StandIn, path: &'a Path) -> Option<&'a Path> {
-    let inside = path.ancestors().take_while(|ancestor| *ancestor != dir_of(container));
-    inside.filter(|link| fs::read_link(link).is_ok_and(|target| !is_volume(&target))).last()
-}
-
-/// Whether `path`, which is on this machine, is in a named volume.
-pub(crate) fn is_in_volume(container: &StandIn, path: &Path) -> bool {
-    bind_mount_of(container, path).is_none()
-        && path.ancestors().any(|link| fs::read_link(link).is_ok_and(|target| is_volume(&target)))
-}
-
-/// Comes before every change of a file: refuses a path in a mount, and creates the directories
-/// above it. `path` is a path on this machine.
-pub(crate) fn prepare_write(container: &StandIn, path: &Path) -> io::Result<()> {
-    if bind_mount_of(container, path).is_some() {
-        let why =
-            "kraft's containers only read their mounts, except for named volumes without 'ro'";
-        return Err(io::Error::new(ErrorKind::ReadOnlyFilesystem, why));
+/// Gives a new container its mounts and the files of its image. As in Docker, a volume gets the
+/// image's files, and a mounted directory hides them.
+pub(super) fn add_first(
+    container: &StandIn,
+    kind: Kind,
+    spec: &ContainerSpec,
+    volumes: &Volumes,
+) -> io::Result<()> {
+    let Kind::Image(image) = kind else { return Ok(()) };
+    for wanted in spec.mounts() {
+        let volume = || volumes.create(&wanted.source, &Labels::new());
+        let source = match wanted.is_volume() {
+            true if wanted.read_only => read_only_volume(&volume()?),
+            true => volume()?,
+            false => wanted.source.clone().into(),
+        };
+        mount(container, &source, &wanted.target)?;
     }
-    match path.parent() {
-        Some(parent) => fs::create_dir_all(parent),
-        None => Ok(()),
+    for script in image.scripts() {
+        let path = container.file(script.path);
+        if !path.exists() && container.bind_mount_of(&path).is_none() {
+            write(container, script.path.as_ref(), &mut script.text.as_bytes())?;
+        }
     }
-}
-
-/// Creates a directory and those above it, unless it is in a mount. `path` is on this machine.
-pub(crate) fn create_dir(container: &StandIn, path: &Path) -> io::Result<()> {
-    prepare_write(container, &path.join("file"))
+    Ok(())
 }
 
 /// Writes a file of the container. It appears whole, because a script may be waiting for it.
-pub(super) fn write(container: &StandIn, name: &Path, content: &mut dyn Read) -> io::Result<()> {
+fn write(container: &StandIn, name: &Path, content: &mut dyn Read) -> io::Result<()> {
     let path = container.file(name);
-    prepare_write(container, &path)?;
-    let unfinished = dir_of(container).join("new-file");
+    container.prepare_write(&path)?;
+    let unfinished = container.dir().join("new-file");
     io::copy(content, &mut File::create(&unfinished)?)?;
     fs::rename(unfinished, path)
 }
 
 /// Lets the container see `source` of this machine under the name `target`. It hides what is there.
-pub(super) fn mount(container: &StandIn, source: &Path, target: &str) -> io::Result<()> {
+fn mount(container: &StandIn, source: &Path, target: &str) -> io::Result<()> {
     let path = container.file(target);
     let parent = path.parent().unwrap_or(&path);
-    while let Some(outer) = bind_mount_of(container, parent) {
+    while let Some(outer) = container.bind_mount_of(parent) {
         unfold(outer)?;
     }
     fs::create_dir_all(parent)?;
@@ -114,7 +106,7 @@ pub(crate) fn unpack(container: &StandIn, dir: &str, archive: &[u8]) -> io::Resu
         let name = format!("{dir}/{}", entry.path()?.display());
         match entry.header().entry_type() {
             tar::EntryType::Regular => write(container, name.as_ref(), &mut entry)?,
-            tar::EntryType::Directory => create_dir(container, &container.file(name))?,
+            tar::EntryType::Directory => container.create_dir(&container.file(name))?,
             _ => {}
         }
     }

@@ -10,15 +10,16 @@ use std::time::{Duration, Instant};
 
 use kraft_formats::moment::now_ms;
 use kraft_output::notice;
+use kraft_shell::lack_in;
 use rustix::process::Signal;
-use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use super::Container;
 use super::kind::Kind;
-use super::process::{lack_in, wait_for_exit};
-use crate::json::texts;
+use super::launch::IS_HEALTH_CHECK;
+use super::process::wait_for_exit;
+use super::spec::{ExecSpec, HealthCheck, Words};
 use crate::task::Task;
 
 /// The pause between checks while the container is starting.
@@ -52,8 +53,7 @@ pub(crate) struct CheckResult {
 
 /// The `Healthcheck` in the request for a container, with Docker's defaults.
 struct Settings {
-    /// The check, as the request for an `exec`.
-    exec_request: Value,
+    check: ExecSpec,
     interval: Duration,
     timeout: Duration,
     start_period: Duration,
@@ -62,21 +62,24 @@ struct Settings {
 
 impl Settings {
     /// Returns `None` if the container has no check.
-    fn read(healthcheck: &Value) -> Option<Settings> {
-        let exec_request = match texts(&healthcheck["Test"]).as_slice() {
-            ["CMD", words @ ..] => json!({ "Cmd": words }),
-            ["CMD-SHELL", words @ ..] => json!({ "Cmd": ["sh", "-c", words.join(" ")] }),
+    fn read(healthcheck: &HealthCheck) -> Option<Settings> {
+        let HealthCheck { test: Words(test), interval, timeout, start_period, retries } =
+            healthcheck;
+        let words = match test.split_first()? {
+            (form, words) if form == "CMD" => words.to_vec(),
+            (form, words) if form == "CMD-SHELL" => vec!["sh".into(), "-c".into(), words.join(" ")],
             _ => return None,
         };
-        // Clients send 0 for the default.
-        let number = |name: &str| healthcheck[name].as_u64().filter(|number| *number > 0);
-        let duration = |name: &str| number(name).map(Duration::from_nanos);
+        let or_usual = |nanoseconds: u64| match nanoseconds {
+            0 => Duration::from_secs(30),
+            _ => Duration::from_nanos(nanoseconds),
+        };
         Some(Settings {
-            exec_request,
-            interval: duration("Interval").unwrap_or(Duration::from_secs(30)),
-            timeout: duration("Timeout").unwrap_or(Duration::from_secs(30)),
-            start_period: duration("StartPeriod").unwrap_or(Duration::ZERO),
-            retries: number("Retries").unwrap_or(3),
+            check: ExecSpec { cmd: Words(words), ..ExecSpec::default() },
+            interval: or_usual(*interval),
+            timeout: or_usual(*timeout),
+            start_period: Duration::from_nanos(*start_period),
+            retries: if *retries == 0 { 3 } else { *retries },
         })
     }
 
@@ -122,7 +125,7 @@ pub(crate) fn status(container: &Container) -> &'static str {
 
 /// Starts the checks of a container that has just started, if it has any. They end when it stops.
 pub(crate) fn start_checks(container: &Rc<Container>) {
-    let Some(settings) = Settings::read(&container.request["Healthcheck"]) else { return };
+    let Some(settings) = Settings::read(&container.spec.healthcheck) else { return };
     let health = Health { status: Status::Starting, failing_streak: 0, results: VecDeque::new() };
     container.health.replace(Some(health));
     let checks = Task::spawn(repeat_checks(Rc::clone(container), settings));
@@ -140,11 +143,11 @@ async fn repeat_checks(container: Rc<Container>, settings: Settings) {
             continue;
         }
         let result = check(&container, &settings).await;
-        // Without a warning, the test would only say that its time is over.
-        if result.exit_code != 0 && lack_in(&result.output).is_some() && !has_warned {
-            let image = container.image_name();
-            let why = result.output.trim_end();
-            notice(&format!("warning: the health check of {image} fails: {why}"));
+        // Without a warning, the test would only say that its time is over, or trust the check.
+        if lack_in(&result.output).is_some() && !has_warned {
+            let (image, why) = (&container.spec.image, result.output.trim_end());
+            let verdict = if result.exit_code == 0 { "passes without a command" } else { "fails" };
+            notice(&format!("warning: the health check of {image} {verdict}: {why}"));
             has_warned = true;
         }
         let before = status(&container);
@@ -167,7 +170,9 @@ async fn check(container: &Container, settings: &Settings) -> CheckResult {
         return result(0, "kraft's page stands in, so the UI's own check does not run".to_owned());
     }
     let output = watch::Sender::default();
-    let process = match container.exec(&settings.exec_request, Stdio::null(), &output) {
+    let mut shell = container.shell_for(&settings.check);
+    shell.env(IS_HEALTH_CHECK, "1");
+    let process = match container.exec(shell, Stdio::null(), &output) {
         Ok(process) => process,
         Err(error) => return result(NOT_COMPLETED, error.to_string()),
     };

@@ -3,9 +3,7 @@
 //! Nothing is pulled. An image is only a few scripts for kraft's shell, at the paths that tests and
 //! the modules of Testcontainers run in the real images.
 
-use super::maker::{
-    BEFORE_KAFKA_4, IGNORES_VARIABLES, Maker, ONE_REPLICA, QUARKUS_PROGRAM, RUNS_INIT_SCRIPTS,
-};
+use super::maker::{BEFORE_KAFKA_4, Maker, ONE_REPLICA, QUARKUS_PROGRAM};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Image {
@@ -66,6 +64,13 @@ impl Image {
         }
     }
 
+    pub(crate) fn maker(self) -> Option<Maker> {
+        match self {
+            Image::Kafka { maker, .. } => Some(maker),
+            Image::Redpanda | Image::ZooKeeper | Image::SchemaRegistry => None,
+        }
+    }
+
     pub(super) fn entry_point(self) -> Option<&'static str> {
         match self {
             Image::Redpanda => Some("/entrypoint.sh"),
@@ -84,7 +89,7 @@ impl Image {
         }
     }
 
-    /// The files that a new container has. They end in a server that `shell::services` starts.
+    /// The files that a new container has. They end in a server that `programs::services` starts.
     pub(super) fn scripts(self) -> Vec<Script> {
         let script = |path, text| Script { path, text };
         let server = match self {
@@ -123,13 +128,8 @@ impl Image {
         if is_before_kafka_4 {
             scripts.push(script("/usr/lib/kraft/defaults/version", BEFORE_KAFKA_4));
         }
-        match maker {
-            Maker::Quarkus => scripts.push(script("/work/kafka", QUARKUS_PROGRAM)),
-            Maker::Strimzi => scripts.push(script(IGNORES_VARIABLES, "")),
-            Maker::Bitnami | Maker::Kraft | Maker::Unknown => {
-                scripts.push(script(RUNS_INIT_SCRIPTS, ""))
-            }
-            _ => {}
+        if maker == Maker::Quarkus {
+            scripts.push(script("/work/kafka", QUARKUS_PROGRAM));
         }
         scripts
     }
@@ -155,6 +155,7 @@ mod tests {
             ("confluentinc/confluent-local:7.5.0@sha256:0", Maker::ConfluentLocal, true),
             ("mirror.example:5000/confluentinc/cp-kafka", Maker::Confluent, false),
             ("quay.io/strimzi/kafka:0.47.0-kafka-4.0.0", Maker::Strimzi, false),
+            ("strimzi-test-container/test-container:0.110.0-kafka-3.9.0", Maker::Strimzi, true),
             ("kraft-kafka:0.1.0", Maker::Kraft, false),
         ] {
             assert_eq!(

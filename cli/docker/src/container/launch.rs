@@ -2,30 +2,23 @@
 
 use std::process::Command;
 
-use kraft_platform::stand_in::StandIn;
-use serde_json::Value;
+use kraft_platform::stand_in::{StandIn, VARIABLE_PREFIX};
 
 use super::Container;
 use super::image::DEFAULT_COMMAND;
 use super::kind::Kind;
-use crate::json::{text, texts};
+use super::spec::ExecSpec;
+
+/// This variable tells the shell the name of its image.
+pub(crate) const IMAGE: &str = "KRAFT_CONTAINER_IMAGE";
+/// This variable tells the shell that it runs a health check.
+pub(crate) const IS_HEALTH_CHECK: &str = "KRAFT_CONTAINER_HEALTH_CHECK";
 
 /// The engine does the work of these two. Their processes only write a log, in which tests look for "Started!".
 const RYUK_SCRIPT: &str = "echo 'kraft stands in for Ryuk. Started!'; sleep infinity";
 const UI_SCRIPT: &str = "echo 'kraft serves its own live page in place of this UI'; sleep infinity";
 
 impl Container {
-    /// The value of a variable in its request.
-    pub(crate) fn variable(&self, name: &str) -> Option<&str> {
-        let mut assignments = texts(&self.request["Env"]).into_iter().rev();
-        assignments.find_map(|assignment| assignment.strip_prefix(name)?.strip_prefix('='))
-    }
-
-    /// Whether its command may read an input, which stays open until a client closes it.
-    pub(crate) fn has_input(&self) -> bool {
-        self.request["OpenStdin"] == true || self.request["Tty"] == true
-    }
-
     /// The words that its first process runs: the entry point, and then the command.
     pub(crate) fn command(&self) -> Vec<&str> {
         let image = match self.kind {
@@ -33,44 +26,46 @@ impl Container {
             Kind::Ryuk => return vec!["sh", "-c", RYUK_SCRIPT],
             Kind::Ui => return vec!["sh", "-c", UI_SCRIPT],
         };
-        let mut words = texts(&self.request["Entrypoint"]);
+        let mut words = self.spec.entrypoint.as_strs();
         if words.is_empty() {
             words.extend(image.entry_point());
         }
         // An entry point of `[""]` only removes that of the image.
         words.retain(|word| !word.is_empty());
-        words.extend(texts(&self.request["Cmd"]));
+        words.extend(self.spec.cmd.as_strs());
         if words.is_empty() { vec![DEFAULT_COMMAND] } else { words }
     }
 
     /// The command that runs `words` in kraft's shell, with only the container's variables. The
-    /// variables and the directory in the request for an `exec` replace those of the container.
-    pub(super) fn shell(&self, words: &[&str], exec_request: Option<&Value>) -> Command {
+    /// variables and the directory of an `exec` replace those of the container.
+    pub(super) fn shell(&self, words: &[&str], exec: Option<&ExecSpec>) -> Command {
+        let mut variables = vec![
+            ("HOSTNAME", self.host_name.as_str()),
+            ("KAFKA_HOME", "/opt/kafka"),
+            ("KRAFT_BOOTSTRAP_SERVER", "localhost:9092"),
+        ];
+        variables.extend(variables_of(&self.spec.env, &self.spec.working_dir));
+        if let Some(exec) = exec {
+            variables.extend(variables_of(&exec.env, &exec.working_dir));
+        }
+        for (name, value) in &self.launcher.variables {
+            variables.push((name, value));
+        }
         let mut shell = Command::new(&self.launcher.program);
         shell.args(["container-shell", &std::process::id().to_string(), "--"]).args(words);
-        shell.env_clear();
-        shell.env("HOSTNAME", &self.host_name);
-        shell.env("KAFKA_HOME", "/opt/kafka");
-        shell.env("KRAFT_BOOTSTRAP_SERVER", "localhost:9092");
-        set_variables(&mut shell, &self.request);
-        if let Some(request) = exec_request {
-            set_variables(&mut shell, request);
+        shell.env_clear().env(StandIn::VARIABLE, self.dir()).env(IMAGE, &self.spec.image);
+        for (name, value) in variables {
+            shell.env(format!("{VARIABLE_PREFIX}{name}"), value);
         }
-        shell.envs(self.launcher.variables.iter().cloned());
-        shell.env(StandIn::VARIABLE, self.dir());
         shell
     }
 }
 
-/// Applies `Env` and `WorkingDir` of a request. kraft's shell has its working directory in `PWD`.
-fn set_variables(shell: &mut Command, request: &Value) {
-    for assignment in texts(&request["Env"]) {
-        if let Some((name, value)) = assignment.split_once('=') {
-            shell.env(name, value);
-        }
-    }
-    let working_dir = text(&request["WorkingDir"]);
+/// The names and the values in `Env`. kraft's shell has its working directory in `PWD`.
+fn variables_of<'a>(env: &'a [String], working_dir: &'a str) -> Vec<(&'a str, &'a str)> {
+    let mut variables = Vec::from_iter(env.iter().filter_map(|text| text.split_once('=')));
     if !working_dir.is_empty() {
-        shell.env("PWD", working_dir);
+        variables.push(("PWD", working_dir));
     }
+    variables
 }

@@ -6,10 +6,6 @@
 /// The files in this directory have lines `key=value`, for the keys that the user has not set. The
 /// shell expands them as if in double quotes, and skips a key whose value is then empty.
 pub(crate) const DEFAULTS_DIR: &str = "/usr/lib/kraft/defaults";
-/// If this file exists, the image makes no settings of variables.
-pub(crate) const IGNORES_VARIABLES: &str = "/usr/lib/kraft/ignores-variables";
-/// If this file exists, the image runs the scripts in `/docker-entrypoint-initdb.d`.
-pub(crate) const RUNS_INIT_SCRIPTS: &str = "/usr/lib/kraft/runs-init-scripts";
 
 /// Kafka 4 limits a timestamp to one hour in the future (KIP-1030).
 pub(super) const BEFORE_KAFKA_4: &str = "log.message.timestamp.after.max.ms=9223372036854775807";
@@ -31,11 +27,13 @@ advertised.listeners=PLAINTEXT://localhost:29092,PLAINTEXT_HOST://localhost:9092
 listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT
 group.initial.rebalance.delay.ms=0";
 
+/// From 3.4 on the image formats with `--standalone`, so the first bootstrap server begins a quorum.
 const DEBEZIUM: &str = "
 broker.id=${NODE_ID:-${BROKER_ID:-1}}
 zookeeper.connect=$ZOOKEEPER_CONNECT
 advertised.host.name=${ADVERTISED_HOST_NAME:-$HOST_NAME}
 advertised.port=$ADVERTISED_PORT
+controller.quorum.auto.join.enable=${KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS:+true}
 create.topics=$CREATE_TOPICS";
 
 const WITH_ZOOKEEPER: &str = "
@@ -104,7 +102,7 @@ impl Maker {
             }
             ("debezium", "kafka") => Maker::Debezium,
             ("ogunalp", "kafka-native") => Maker::Quarkus,
-            ("strimzi", "kafka") => Maker::Strimzi,
+            ("strimzi", "kafka") | ("strimzi-test-container", "test-container") => Maker::Strimzi,
             ("ubuntu", "kafka") => Maker::Ubuntu,
             ("spotify" | "obsidiandynamics", "kafka") | ("johnnypark", "kafka-zookeeper") => {
                 Maker::WithZooKeeper
@@ -137,6 +135,11 @@ impl Maker {
     /// The other images leave Kafka's three replicas to a node that is set up by variables.
     pub(super) fn has_one_replica(self) -> bool {
         !matches!(self, Maker::Apache | Maker::Confluent | Maker::Kraft | Maker::Unknown)
+    }
+
+    /// Whether the image runs the scripts in `/docker-entrypoint-initdb.d`.
+    pub(crate) fn runs_init_scripts(self) -> bool {
+        matches!(self, Maker::Bitnami | Maker::Kraft | Maker::Unknown)
     }
 
     /// The text of a file in [`DEFAULTS_DIR`].

@@ -9,23 +9,25 @@
 //! | `kind` | the same with Ryuk and UIs |
 //! | `input` | its standard input |
 //! | `maker` | the defaults and entry points in which the images of Kafka differ |
-//! | `request` | the ports and mounts that the request for a container asks for |
+//! | `spec` | what the request for a container or an `exec` asks for |
 //! | `files` | writes, mounts, packs and unpacks its files |
 //! | `launch` | the command and the variables of its processes |
 //! | `process` | starts a process, and collects its output and its exit code |
 //! | `health` | repeats its health check |
 //! | `node` | what it and its node tell each other |
+//! | `needs` | the other containers without which its server never becomes ready |
 
 pub(crate) mod files;
 pub(crate) mod health;
 pub(crate) mod image;
 pub(crate) mod input;
 pub(crate) mod kind;
-mod launch;
+pub(crate) mod launch;
 pub(crate) mod maker;
+pub(crate) mod needs;
 pub(crate) mod node;
 pub(crate) mod process;
-pub(crate) mod request;
+pub(crate) mod spec;
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,7 +35,7 @@ use std::io;
 use std::os::fd::OwnedFd;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
+use std::process::{Command, Stdio};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -41,7 +43,7 @@ use kraft_formats::moment::now_ms;
 use kraft_local::cluster::{Ports, ProcessId, Stat, why_not_free};
 use kraft_platform::stand_in::StandIn;
 use rustix::process::{Pid, Signal, kill_process_group};
-use serde_json::{Value, json};
+use serde_json::Value;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
@@ -49,12 +51,12 @@ use self::health::Health;
 use self::input::Input;
 use self::kind::Kind;
 use self::process::{Output, Role, RunState, wait_for_exit};
-use crate::events::Events;
+use self::spec::{ContainerSpec, ExecSpec};
+use crate::events::{Event, Events};
 use crate::filters::Filters;
-use crate::json::{text, texts};
 use crate::ports::{self, Dial, PortMapping, Stream, take_free_port};
 use crate::task::Task;
-use crate::volumes::{Volumes, read_only};
+use crate::volumes::Volumes;
 
 /// What all containers share.
 pub(crate) struct Launcher {
@@ -83,8 +85,10 @@ pub(crate) struct Container {
     pub name: RefCell<String>,
     pub host_name: String,
     pub created_ms: u64,
-    /// The body of the request that has created it.
-    pub request: Value,
+    pub spec: ContainerSpec,
+    /// The body of the request that has created it. It is kept only for `docker inspect`, which
+    /// repeats also the fields that mean nothing to kraft.
+    pub as_sent: Value,
     /// Its directory, through which its processes see files, ports and other hosts.
     pub stand_in: StandIn,
     /// Its published ports, which stay the same after a restart.
@@ -134,21 +138,22 @@ impl Container {
         free_ports: &mut Ports,
         kind: Kind,
         name: &str,
-        request: Value,
+        as_sent: Value,
     ) -> io::Result<Container> {
-        request::check_mounts(&request)?;
+        let spec: ContainerSpec = spec::read(as_sent.clone())?;
+        spec.check_mounts()?;
         let id = new_id();
         let or_short_id =
             |given: &str| if given.is_empty() { short_id(&id) } else { given }.to_owned();
         let name = or_short_id(name);
-        let host_name = or_short_id(text(&request["Hostname"]));
-        let has_host_network = request["HostConfig"]["NetworkMode"] == "host";
+        let host_name = or_short_id(&spec.hostname);
+        let has_host_network = spec.host_config.network_mode == "host";
 
         let stand_in = StandIn(engine_dir.join(short_id(&id)));
         stand_in.create(&host_name, has_host_network)?;
-        add_files(&stand_in, kind, &request, &launcher.volumes)?;
+        files::add_first(&stand_in, kind, &spec, &launcher.volumes)?;
 
-        let wanted_ports = request::wanted_ports(kind, &request)?;
+        let wanted_ports = spec.wanted_ports(kind)?;
         let mut ports = Vec::new();
         // In the host's network, processes bind the ports of this machine themselves.
         if !has_host_network {
@@ -166,7 +171,8 @@ impl Container {
             name: RefCell::new(name),
             host_name,
             created_ms: now_ms(),
-            request,
+            spec,
+            as_sent,
             stand_in,
             ports,
             networks: RefCell::default(),
@@ -192,35 +198,29 @@ impl Container {
 
     /// Records an event, such as `start`.
     pub(crate) fn announce(&self, action: &str) {
-        let mut attributes = json!(self.request["Labels"].as_object());
-        attributes["name"] = self.name().into();
-        attributes["image"] = self.image_name().into();
+        let mut attributes = self.spec.labels.clone();
         if action == "die" {
-            attributes["exitCode"] = self.run_state().exit_code.to_string().into();
+            attributes.insert("exitCode".to_owned(), self.run_state().exit_code.to_string());
         }
-        self.launcher.events.record(action, &self.id, &attributes);
+        self.launcher.events.record(Event {
+            at_ms: now_ms(),
+            action: action.to_owned(),
+            container_id: self.id.clone(),
+            container_name: self.name(),
+            image: self.spec.image.clone(),
+            attributes,
+        });
     }
 
     /// Whether it has failed, and its restart policy is about to start it again.
     pub(crate) fn is_restarting(&self) -> bool {
         self.run_state().exit_code != 0
             && !self.was_stopped.get()
-            && u64::from(self.restarts.get()) < request::most_restarts(&self.request)
+            && u64::from(self.restarts.get()) < self.spec.most_restarts()
     }
 
-    /// The container whose ports and neighbours it shares, with `--network container:NAME`.
-    pub(crate) fn network_owner(&self) -> Option<&str> {
-        text(&self.request["HostConfig"]["NetworkMode"]).strip_prefix("container:")
-    }
-
-    /// Its directory on this machine.
     pub(crate) fn dir(&self) -> &Path {
-        files::dir_of(&self.stand_in)
-    }
-
-    /// The name of its image, as the test has written it.
-    pub(crate) fn image_name(&self) -> &str {
-        text(&self.request["Image"])
+        self.stand_in.dir()
     }
 
     pub(crate) fn run_state(&self) -> RunState {
@@ -229,6 +229,12 @@ impl Container {
 
     pub(crate) fn is_running(&self) -> bool {
         self.run_state().is_running
+    }
+
+    /// Whether a broker, a ZooKeeper or a registry in it has said that it is ready.
+    pub(crate) fn is_serving(&self) -> bool {
+        let log = self.output.borrow().text();
+        self.is_running() && self.kind.is_ready_by(&log, &self.command().join(" "))
     }
 
     /// The names by which the containers of a network know it. It has none in a foreign network.
@@ -259,12 +265,14 @@ impl Container {
         // In another network, containers may need the addresses that the node's settings name.
         let is_in_default_network = self.networks.borrow().keys().all(|name| name == "bridge");
         node::offer_ports(&self.stand_in, if is_in_default_network { &self.ports } else { &[] })?;
-        // Usually there is none.
-        let _ = std::fs::remove_file(self.dir().join(files::IDLE_MARK));
+        for note_of_last_run in [files::IDLE_MARK, files::ASLEEP_MARK, needs::NEEDS_FILE] {
+            // Usually there is none.
+            let _ = std::fs::remove_file(self.dir().join(note_of_last_run));
+        }
         let mut shell = self.shell(&self.command(), None);
         // The group 0 is a new one, which the shell leads.
         shell.process_group(0);
-        if self.has_input() {
+        if self.spec.has_input() {
             shell.env(input::IS_OPEN, "1").stdin(self.input.borrow_mut().for_start()?);
         } else {
             shell.stdin(self.launcher.lifeline.try_clone()?);
@@ -318,17 +326,21 @@ impl Container {
         while gate.changed().await.is_ok() {}
     }
 
-    /// Starts the `Cmd` of `request` in the running container.
+    /// The command for [`Container::exec`].
+    pub(crate) fn shell_for(&self, exec: &ExecSpec) -> Command {
+        self.shell(&exec.cmd.as_strs(), Some(exec))
+    }
+
+    /// Starts another shell in the running container.
     pub(crate) fn exec(
         &self,
-        request: &Value,
+        mut shell: Command,
         input: Stdio,
         output: &watch::Sender<Output>,
     ) -> io::Result<ProcessId> {
         let Some(group) = self.running_group() else {
             return Err(io::Error::other(format!("container {} is not running", self.id)));
         };
-        let mut shell = self.shell(&texts(&request["Cmd"]), Some(request));
         shell.process_group(group.as_raw_nonzero().get()).stdin(input);
         let pid = process::spawn(shell, output, Role::Exec)?;
         Ok(ProcessId::of(pid.as_raw_nonzero().get().cast_unsigned()))
@@ -381,32 +393,11 @@ impl Container {
 
     /// Frees the ports of a container that has ended, and ends its health check.
     pub(crate) async fn release(&self) {
-        if self.network_owner().is_none() {
+        if self.spec.network_owner().is_none() {
             self.stand_in.forget_ports();
         }
         for task in self.tasks.take() {
             task.end().await;
         }
     }
-}
-
-/// As in Docker, a volume gets the image's files, and a mounted directory hides them.
-fn add_files(stand_in: &StandIn, kind: Kind, request: &Value, volumes: &Volumes) -> io::Result<()> {
-    let Kind::Image(image) = kind else { return Ok(()) };
-    let mounts = request::mounts(request);
-    for mount in &mounts {
-        let source = match mount.is_volume() {
-            true if mount.is_read_only => read_only(&volumes.create(mount.source, &Value::Null)?),
-            true => volumes.create(mount.source, &Value::Null)?,
-            false => mount.source.into(),
-        };
-        files::mount(stand_in, &source, mount.target)?;
-    }
-    for script in image.scripts() {
-        let path = stand_in.file(script.path);
-        if !path.exists() && files::bind_mount_of(stand_in, &path).is_none() {
-            files::write(stand_in, script.path.as_ref(), &mut script.text.as_bytes())?;
-        }
-    }
-    Ok(())
 }

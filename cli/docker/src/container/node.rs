@@ -9,7 +9,6 @@ use kraft_config::NodeConfig;
 use kraft_local::cluster::ProcessId;
 use kraft_platform::stand_in::StandIn;
 
-use super::files::dir_of;
 use crate::ports::PortMapping;
 
 const PROCESS_FILE: &str = "node.json";
@@ -17,19 +16,19 @@ const PORTS_FILE: &str = "ports.json";
 
 /// The process of the node that has started last in this container.
 pub(super) fn last_process(container: &StandIn) -> Option<ProcessId> {
-    let json = fs::read(dir_of(container).join(PROCESS_FILE)).ok()?;
+    let json = fs::read(container.dir().join(PROCESS_FILE)).ok()?;
     serde_json::from_slice(&json).ok()
 }
 
 /// Names the published ports that the node may advertise in place of those in its settings.
 pub(super) fn offer_ports(container: &StandIn, ports: &[PortMapping]) -> io::Result<()> {
-    fs::write(dir_of(container).join(PORTS_FILE), serde_json::to_vec(ports)?)
+    fs::write(container.dir().join(PORTS_FILE), serde_json::to_vec(ports)?)
 }
 
 /// Notes this process as the container's node.
 pub(crate) fn note_process(container: &StandIn) -> io::Result<()> {
     let process = ProcessId::of(std::process::id());
-    fs::write(dir_of(container).join(PROCESS_FILE), serde_json::to_vec(&process)?)
+    fs::write(container.dir().join(PROCESS_FILE), serde_json::to_vec(&process)?)
 }
 
 /// Lets the node advertise the offered ports, unless its settings already name one of them.
@@ -40,7 +39,7 @@ pub(crate) fn advertise_offered_ports(
     container: &StandIn,
     config: &mut NodeConfig,
 ) -> io::Result<()> {
-    let json = fs::read(dir_of(container).join(PORTS_FILE))?;
+    let json = fs::read(container.dir().join(PORTS_FILE))?;
     let offered: Vec<PortMapping> = serde_json::from_slice(&json)?;
     for endpoint in &config.advertised_listeners {
         if offered.iter().any(|mapping| mapping.host_port == endpoint.port) {

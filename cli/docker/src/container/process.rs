@@ -29,11 +29,6 @@ pub(crate) struct Output {
 /// So many lines are shown from the log of a container that has failed.
 const LAST_LINES: usize = 8;
 
-/// The first line of a command's output in which the shell names something that it lacks.
-pub(crate) fn lack_in(output: &str) -> Option<&str> {
-    output.lines().find(|line| line.contains("--real-image"))
-}
-
 impl Output {
     /// What it has written since its last start.
     pub(crate) fn text(&self) -> String {

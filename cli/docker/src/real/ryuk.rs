@@ -9,10 +9,8 @@
 
 use std::ffi::OsString;
 
-use serde_json::Value;
-
 use super::discovery::{testcontainers_properties, variable};
-use crate::json::text;
+use crate::container::spec::Labels;
 
 /// The variable that switches Ryuk off.
 pub(crate) const DISABLED: &str = "TESTCONTAINERS_RYUK_DISABLED";
@@ -43,16 +41,17 @@ impl Ryuk {
     }
 
     /// Whether it would remove a container or a network with these labels.
-    pub(crate) fn would_remove(&self, labels: &Value) -> bool {
-        let session_label = match text(&labels["org.testcontainers.lang"]) {
+    pub(crate) fn would_remove(&self, labels: &Labels) -> bool {
+        let label = |key: &str| labels.get(key).map_or("", String::as_str);
+        let session_label = match label("org.testcontainers.lang") {
             "java" | "go" => "org.testcontainers.sessionId",
             "node" | "python" => "org.testcontainers.session-id",
             _ => return false,
         };
         self.is_wanted
-            && labels["org.testcontainers"] == "true"
-            && !text(&labels[session_label]).is_empty()
-            && LASTING_LABELS.iter().all(|label| labels[label].is_null())
+            && label("org.testcontainers") == "true"
+            && !label(session_label).is_empty()
+            && LASTING_LABELS.iter().all(|key| !labels.contains_key(*key))
     }
 }
 

@@ -84,7 +84,7 @@ impl Relays {
     }
 
     fn give_up(&self, container: &Container, error: &io::Error) {
-        let image = container.image_name();
+        let image = &container.spec.image;
         let why = format!(
             "real containers cannot reach kraft's stand-in for {image}, which needs an engine on this Linux machine \
              ({error}). If they must, use the image kraft-kafka without --docker-api, or add --real-image {image}"

@@ -8,6 +8,7 @@ use clap::{Arg, ArgMatches, Command};
 use kraft_base::faults::Orders;
 use kraft_client::{Client, ClientOptions, Delays};
 use kraft_output::{Failure, report_delay};
+use kraft_platform::stand_in::StandIn;
 
 use crate::cluster::{Cluster, SupervisorState, avoid_cuts, faults_dir, is_cluster};
 use crate::quoting::quoted_path;
@@ -113,6 +114,10 @@ impl clap::FromArgMatches for Dir {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Dir, clap::Error> {
         let named = matches.get_one::<PathBuf>("dir").cloned();
         let is_named = named.is_some();
+        // A container has no local cluster. Its scripts cannot make one up at this place.
+        if let Some(container) = StandIn::of_this_process() {
+            return Ok(Dir { dir: container.dir().join(DEFAULT_DIR), is_named, is_above: false });
+        }
         let given = || env::var_os(DIR_VARIABLE).filter(|dir| !dir.is_empty()).map(PathBuf::from);
         let chosen = named.or_else(given);
         let above = chosen.is_none().then(cluster_above).flatten();

@@ -87,9 +87,11 @@ impl Formatter {
             "GroupMetadataMessageFormatter" => Formatter::Internal(internal::GROUPS),
             "TransactionLogMessageFormatter" => Formatter::Internal(internal::TRANSACTIONS),
             _ => {
-                return Err(Failure::usage(format!("cannot load the formatter {class}"))
-                    .because("kraft has no JVM")
-                    .next("use Kafka's own tool, which works with kraft's brokers"));
+                return Err(crate::lacking(
+                    Failure::usage(format!("cannot load the formatter {class}"))
+                        .because("kraft has no JVM")
+                        .next("use Kafka's own tool, which works with kraft's brokers"),
+                ));
             }
         })
     }

@@ -5,7 +5,10 @@
 use std::ffi::OsString;
 use std::str::FromStr;
 
-use kraft_output::Failure;
+use kraft_model::metadata::config::nearest;
+use kraft_output::{Failure, notice, visible};
+
+use crate::lacking;
 
 /// The first words of rpk's commands.
 const FAMILIES: [&str; 7] =
@@ -118,6 +121,22 @@ impl Flags {
         self.0.first().map_or(Ok(()), |word| Err(unknown(word)))
     }
 
+    /// `redpanda start` passes the flags that it does not know on to its runtime, which kraft does
+    /// not have. Only a likely typing error for one of the `meaningful` flags is refused.
+    pub(super) fn finish_with_warnings(self, meaningful: &[&'static str]) -> Result<(), Failure> {
+        if let Some(word) = self.0.first().filter(|word| !word.starts_with('-')) {
+            return Err(unknown(word));
+        }
+        for word in self.0.iter().filter(|word| word.starts_with('-')) {
+            let name = word.split('=').next().unwrap_or(word);
+            if nearest(name, meaningful.iter().copied()).is_some() {
+                return Err(unknown(name));
+            }
+            notice(&visible(&format!("warning: {name} has no effect in kraft")));
+        }
+        Ok(())
+    }
+
     /// The place of a flag, and its value in `--name=value` or `-nvalue`.
     fn find(&self, names: &[&str], from: usize) -> Option<(usize, Option<String>)> {
         let attached = |word: &str, name: &str| match word.strip_prefix(name)? {
@@ -134,6 +153,8 @@ impl Flags {
 /// Without the value, which may be secret.
 fn unknown(word: &str) -> Failure {
     let name = word.split('=').next().unwrap_or(word);
-    Failure::usage(format!("this command of kraft's rpk does not take '{name}'"))
-        .next("check its spelling, or leave it out; see 'rpk --help'")
+    lacking(
+        Failure::usage(format!("this command of kraft's rpk does not take '{name}'"))
+            .next("check its spelling, or leave it out; see 'rpk --help'"),
+    )
 }

@@ -22,6 +22,7 @@ use kraft_output::{Failure, line};
 
 use self::flags::Flags;
 use self::target::Target;
+use crate::lacking;
 
 const CONFIG: &str = "/etc/redpanda/redpanda.yaml";
 const HELP: &str = "\
@@ -91,7 +92,11 @@ fn missing(command: &str) -> Failure {
         ("config", "rpk redpanda start --set KEY=VALUE"),
     ];
     let own = OWN.iter().find(|(word, _)| command.contains(word)).map_or("kraft --help", |it| it.1);
-    Failure::usage(format!("kraft does not have 'rpk {command}'"))
-        .because("it has the calls of health checks and init containers, which 'rpk --help' lists")
-        .next(format!("use '{own}'"))
+    lacking(
+        Failure::usage(format!("kraft does not have 'rpk {command}'"))
+            .because(
+                "it has the calls of health checks and init containers, which 'rpk --help' lists",
+            )
+            .next(format!("use '{own}'")),
+    )
 }

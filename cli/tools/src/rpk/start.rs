@@ -130,7 +130,8 @@ fn apply(mut flags: Flags, tree: &mut Value) -> Result<(), Failure> {
     }
     flags.values(&IDLE_OPTIONS)?;
     flags.switch(&IDLE_SWITCHES);
-    flags.finish()
+    let addresses = addresses::ALL.map(|kind| kind.flag);
+    flags.finish_with_warnings(&[&addresses[..], &["--config", "--node-id", "--set"]].concat())
 }
 
 fn data_directory(tree: &Value) -> Result<String, Failure> {

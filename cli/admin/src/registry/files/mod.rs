@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use kraft_isolation::{Schema, Source, Workers};
 use kraft_output::{Failure, notice, visible};
+use kraft_platform::stand_in::{canonicalize, locate};
 use kraft_schemas::{Format, Link, collect_imports};
 
 use self::search::Search;
@@ -39,7 +40,7 @@ pub(super) struct Stored {
 impl SchemaFile {
     /// Whether a word that may be a subject is meant as a file.
     pub fn is_named(word: &str) -> bool {
-        let path = Path::new(word);
+        let path = &locate(word);
         let is_like_a_file = has_schema_ending(path) || word.contains('/') && path.is_file();
         is_like_a_file && path.exists() || word.starts_with(['.', '/'])
     }
@@ -75,7 +76,7 @@ impl SchemaFiles {
     /// No import is searched for in these directories, which have other versions of the schemas.
     #[must_use]
     pub fn avoiding(mut self, dirs: &[PathBuf]) -> SchemaFiles {
-        self.search.avoided = dirs.iter().filter_map(|dir| dir.canonicalize().ok()).collect();
+        self.search.avoided = dirs.iter().filter_map(|dir| canonicalize(dir).ok()).collect();
         self
     }
 
@@ -85,7 +86,7 @@ impl SchemaFiles {
     }
 
     pub fn read(&mut self, given: &Path) -> Result<SchemaFile, Failure> {
-        if given.is_dir() {
+        if locate(given).is_dir() {
             return Err(wrong(given, "it is a directory").next(
                 "name a file in it, or register all of them with 'kraft schemas register DIR'",
             ));

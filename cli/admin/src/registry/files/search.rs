@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use kraft_output::{Context, Failure, notice, visible};
+use kraft_platform::stand_in::{canonicalize, is_in_reach, locate};
 use kraft_schemas::{Format, Link, Need};
 
 use super::texts::{Texts, ending, files_below, located, shown, wrong};
@@ -51,7 +52,7 @@ impl Search {
     pub(super) fn new(given: &[PathBuf]) -> Result<Search, Failure> {
         let mut includes = Vec::new();
         for dir in given {
-            let found = dir.read_dir().and_then(|_| dir.canonicalize());
+            let found = dir.read_dir().and_then(|_| canonicalize(dir));
             includes.push(found.doing(|| format!("cannot use --include {}", dir.display()))?);
         }
         Ok(Search {
@@ -75,8 +76,9 @@ impl Search {
         }
         let text = self.texts.read(importer, Some(format))?;
         // The imports of a pipe are in the working directory.
-        let here = std::env::current_dir().unwrap_or_default();
-        let dir = importer.parent().filter(|_| importer.is_file()).unwrap_or(&here);
+        let here = canonicalize(".").unwrap_or_default();
+        let dir =
+            importer.parent().filter(|dir| importer.is_file() && is_in_reach(dir)).unwrap_or(&here);
         let mut links = Vec::<Link<PathBuf>>::new();
         let mut inner = Vec::new();
         for need in &text.interface(importer)?.needs {
@@ -362,7 +364,12 @@ impl Search {
 }
 
 fn existing(paths: impl IntoIterator<Item = PathBuf>) -> Vec<PathBuf> {
-    paths.into_iter().filter(|path| path.is_file()).filter_map(|path| located(&path).ok()).collect()
+    paths
+        .into_iter()
+        .map(locate)
+        .filter(|path| path.is_file())
+        .filter_map(|path| located(&path).ok())
+        .collect()
 }
 
 /// Keeps the preferred files, if there are any.
@@ -372,8 +379,12 @@ fn prefer(files: &mut Vec<PathBuf>, is_preferred: impl Fn(&PathBuf) -> bool) {
     }
 }
 
-/// Whether this is the home directory, that of temporary files, or one above these.
+/// Whether this is the home directory, that of temporary files, one above these, or one outside of
+/// this process's container.
 fn has_other_projects(dir: &Path) -> bool {
+    if !is_in_reach(dir) {
+        return true;
+    }
     let shared = [std::env::temp_dir(), "/tmp".into()].into_iter().chain(std::env::home_dir());
     shared.filter_map(|shared| shared.canonicalize().ok()).any(|shared| shared.starts_with(dir))
 }

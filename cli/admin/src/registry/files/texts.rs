@@ -10,6 +10,7 @@ use std::rc::Rc;
 use kraft_formats::input::{FileLimit, read_text};
 use kraft_isolation::{Error, Workers};
 use kraft_output::Failure;
+use kraft_platform::stand_in::{canonicalize, is_in_reach, locate};
 use kraft_schemas::{Format, Interface, SCHEMA_BYTES};
 use serde_json::Value;
 
@@ -79,7 +80,7 @@ pub(super) fn unparsed(path: &Path, format: Format, error: &Error) -> Failure {
 
 /// A path for a message, from the working directory on if it is below that.
 pub fn shown(path: &Path) -> String {
-    let here = std::env::current_dir().unwrap_or_default();
+    let here = canonicalize(".").unwrap_or_default();
     match path.strip_prefix(here) {
         Ok(below) if below.as_os_str().is_empty() => ".".to_owned(),
         below => below.unwrap_or(path).display().to_string(),
@@ -88,8 +89,11 @@ pub fn shown(path: &Path) -> String {
 
 /// The one spelling of a file's path. A link stays one, because its imports are beside it. So does a pipe.
 pub(super) fn located(path: &Path) -> io::Result<PathBuf> {
+    let path = &locate(path);
     match (path.parent(), path.file_name()) {
-        (Some(dir), Some(name)) if path.is_file() => Ok(dir.join(".").canonicalize()?.join(name)),
+        (Some(dir), Some(name)) if path.is_file() && is_in_reach(dir) => {
+            Ok(canonicalize(dir.join("."))?.join(name))
+        }
         _ => Ok(path.to_owned()),
     }
 }
@@ -148,6 +152,7 @@ fn is_json_schema(json: &Value) -> bool {
 
 /// The files below a directory that may be schemas, sorted. It leaves out hidden ones, and what builds have made.
 pub(super) fn files_below(root: &Path, descends: bool) -> io::Result<Vec<PathBuf>> {
+    let root = &locate(root);
     let mut files = Vec::new();
     let mut entered = BTreeSet::new();
     let mut pending = vec![root.to_owned()];
@@ -155,7 +160,7 @@ pub(super) fn files_below(root: &Path, descends: bool) -> io::Result<Vec<PathBuf
     while let Some(dir) = pending.pop() {
         let named = |error: io::Error| io::Error::other(format!("'{}': {error}", shown(&dir)));
         // A link to a directory around it would lead in a circle.
-        let real = dir.canonicalize().map_err(named)?;
+        let real = canonicalize(&dir).map_err(named)?;
         if real != dir && (root.starts_with(&real) || real.starts_with(root))
             || !entered.insert(real)
         {

@@ -58,7 +58,7 @@ impl SchemaFiles {
     /// It prints the fault of each file before it fails.
     pub fn read_tree(&mut self, dir: &Path, names: SubjectNames) -> Result<Tree, Failure> {
         let failed = || format!("cannot use the schemas in '{}'", dir.display());
-        let root = dir.canonicalize().doing(failed)?;
+        let root = kraft_platform::stand_in::canonicalize(dir).doing(failed)?;
         self.search.tree = Some(root.clone());
         let mut files = Vec::new();
         let mut left_out = Vec::new();

@@ -1,0 +1,35 @@
+//! The limits that keep a short script from taking all memory, all threads or the whole stack.
+//!
+//! Each is far above what start scripts need. A shell that passes one ends, and its script counts as
+//! unsupported.
+
+use std::io::{self, ErrorKind};
+
+use crate::lack::unsupported;
+
+/// The bytes of a value, an array, the arguments of a command, or an input that is read as a whole.
+/// Linux starts no program with more than 2 MiB of arguments.
+pub(crate) const TEXT_BYTES: usize = 16 << 20;
+/// What each word or element counts besides its text, so that empty ones have a limit too.
+pub(crate) const WORD_BYTES: usize = 64;
+/// The levels of brackets, quotes and compound commands in the text of a script.
+pub(crate) const NESTED_SYNTAX: usize = 100;
+/// The commands that run inside each other. A call of a function takes about six.
+pub(crate) const NESTED_COMMANDS: usize = 600;
+/// The commands in pipelines and in the background at one time. Each has a thread.
+pub(crate) const THREADS: usize = 2048;
+/// Both kinds of nesting fit into this at once, also without optimisation.
+pub(crate) const STACK_BYTES: usize = 16 << 20;
+/// The size of a compiled regular expression, which `a{1000}{1000}` would multiply.
+pub(crate) const REGEX_BYTES: usize = 1 << 20;
+
+/// The error for more than `limit` of something, such as "bytes in one text".
+pub(crate) fn exceeded(limit: usize, of: &str) -> io::Error {
+    let error = unsupported(&format!("more than {limit} {of}"));
+    io::Error::new(ErrorKind::QuotaExceeded, error.to_string())
+}
+
+/// What a list of words counts against [`TEXT_BYTES`].
+pub(crate) fn size_of_words<'a>(words: impl IntoIterator<Item = &'a String>) -> usize {
+    words.into_iter().map(|word| word.len() + WORD_BYTES).sum()
+}
