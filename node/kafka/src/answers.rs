@@ -9,17 +9,20 @@ use std::time::Duration;
 use bytes::Buf;
 use futures_util::FutureExt;
 use futures_util::stream::{FuturesOrdered, StreamExt};
-use kraft_base::limits::{CLIENT_PACE_TIME, RESPONSE_COALESCE};
-use kraft_base::partitions::FileRanges;
+use kraft_base::limits::memory::Memory;
+use kraft_base::limits::{CLIENT_PACE_TIME, ENCRYPTED_TURN, RESPONSE_COALESCE};
+use kraft_base::partitions::{FileRanges, Waits};
 use tokio::io::AsyncWrite;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::answer::{Answer, AnswerError, AnswerFrame, Held};
-use super::call::Context;
 use super::handler::Pending;
 use super::pace::Pace;
-use super::socket::Socket;
+use super::socket::{Socket, next_turn};
+
+#[cfg(test)]
+mod tests;
 
 /// The pieces of one write.
 const SLICES: usize = 64;
@@ -38,7 +41,8 @@ pub enum SendError {
 pub(crate) struct Answers<'a, S> {
     socket: &'a Socket<S>,
     handlers: Handlers,
-    context: Rc<Context>,
+    memory: Memory,
+    waits: Rc<Waits>,
     /// How long a client may receive nothing.
     patience: Duration,
 }
@@ -47,12 +51,13 @@ impl<'a, S: AsyncWrite + Unpin> Answers<'a, S> {
     pub(crate) fn new(
         socket: &'a Socket<S>,
         queue: mpsc::Receiver<Pending>,
-        context: Rc<Context>,
+        memory: Memory,
+        waits: Rc<Waits>,
         patience: Duration,
     ) -> Self {
         let (running, finished) = (FuturesOrdered::new(), VecDeque::new());
         let handlers = Handlers { queue, is_open: true, running, finished };
-        Answers { socket, handlers, context, patience }
+        Answers { socket, handlers, memory, waits, patience }
     }
 
     /// Sends responses until there are no more requests.
@@ -73,8 +78,8 @@ impl<'a, S: AsyncWrite + Unpin> Answers<'a, S> {
                 () = self.handlers.go_on(), if !self.handlers.are_over() => {}
                 () = &mut look, if self.handlers.are_several() => {
                     // The responses behind a waiting one hold memory that other clients may need.
-                    if self.context.memory.is_short() {
-                        self.context.waits.end_for_memory();
+                    if self.memory.is_short() {
+                        self.waits.end_for_memory();
                     }
                     look.as_mut().reset(Instant::now() + CLIENT_PACE_TIME);
                 }
@@ -88,7 +93,17 @@ impl<'a, S: AsyncWrite + Unpin> Answers<'a, S> {
     /// other connections.
     async fn send(&mut self, outgoing: &mut Outgoing) -> Result<(), SendError> {
         let mut pace = Pace::begin(self.patience, Instant::now());
+        let mut bytes_of_turn = 0;
         loop {
+            if self.socket.is_encrypted
+                && bytes_of_turn >= ENCRYPTED_TURN
+                && outgoing.has_remaining()
+            {
+                let began = Instant::now();
+                self.wait_for_turn().await;
+                pace.excuse(began.elapsed());
+                bytes_of_turn = 0;
+            }
             let written = tokio::select! {
                 biased;
                 written = write_or_flush(self.socket, outgoing) => {
@@ -104,10 +119,23 @@ impl<'a, S: AsyncWrite + Unpin> Answers<'a, S> {
             let now = Instant::now();
             if written > 0 {
                 pace.moved(written, now);
+                bytes_of_turn += written;
             }
             let is_written = written > 0 && !outgoing.has_remaining();
-            if !is_written && !pace.is_kept(now, || self.context.memory.is_short()) {
+            if !is_written && !pace.is_kept(now, || self.memory.is_short()) {
                 return Err(SendError::Timeout);
+            }
+        }
+    }
+
+    async fn wait_for_turn(&mut self) {
+        let turn = next_turn();
+        tokio::pin!(turn);
+        loop {
+            tokio::select! {
+                biased;
+                () = &mut turn => return,
+                () = self.handlers.go_on() => {}
             }
         }
     }

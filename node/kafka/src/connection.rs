@@ -34,7 +34,7 @@ use super::frame::{Frame, FrameError, FrameReader};
 use super::handler::{Pending, Prepare};
 use super::login;
 use super::request::{self, ClientRequest, RequestError};
-use super::socket::Socket;
+use super::socket::{Socket, next_turn};
 
 /// Why a connection ended, unless the client closed it between two requests.
 #[derive(Debug, thiserror::Error)]
@@ -63,7 +63,7 @@ pub async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     backend: Rc<dyn Backend>,
     limits: ConnectionLimits,
 ) -> Result<(), ConnectionError> {
-    let socket = Socket::new(stream, |_, _, _| Poll::Ready(Ok(None)));
+    let socket = Socket::new(stream, |_, _, _| Poll::Ready(Ok(None)), false);
     serve_socket(&socket, first_bytes, origin, backend, limits).await
 }
 
@@ -77,12 +77,14 @@ pub(crate) async fn serve_socket<S: AsyncRead + AsyncWrite + Unpin>(
     let (pending, queue) = mpsc::channel(limits::REQUESTS_IN_FLIGHT);
     let memory = limits.memory.of_connection();
     let context = Rc::new(Context::new(backend, origin, memory.clone()));
-    let answers = Answers::new(socket, queue, Rc::clone(&context), limits.frame);
+    let answers =
+        Answers::new(socket, queue, memory.clone(), Rc::clone(&context.waits), limits.frame);
     let mut requests = Requests {
         frames: FrameReader::new(socket, first_bytes, limits, memory, Rc::clone(&context.waits)),
         context,
         slots: Arc::new(Semaphore::new(limits::REQUESTS_IN_FLIGHT)),
         pending,
+        takes_turns: socket.is_encrypted,
     };
     let reading = async move { requests.run().await };
     let writing = answers.run();
@@ -106,11 +108,19 @@ struct Requests<R> {
     context: Rc<Context>,
     slots: Arc<Semaphore>,
     pending: mpsc::Sender<Pending>,
+    takes_turns: bool,
 }
 
 impl<R: AsyncRead + Unpin> Requests<R> {
     async fn run(&mut self) -> Result<(), ConnectionError> {
+        let mut requests_of_turn = 0;
         loop {
+            let unanswered = limits::REQUESTS_IN_FLIGHT - self.slots.available_permits();
+            requests_of_turn = unanswered.min(requests_of_turn + 1);
+            if self.takes_turns && requests_of_turn >= limits::ENCRYPTED_TURN_REQUESTS {
+                next_turn().await;
+                requests_of_turn = 0;
+            }
             let slot = Arc::clone(&self.slots).acquire_owned();
             // The channel is never closed, because the writing half outlives this one.
             let Ok(slot) = self.frames.wait_for(slot).await? else { return Ok(()) };

@@ -165,7 +165,7 @@ impl<P: Fn(PeerStream, SocketAddr) + 'static> Listener<P> {
             };
             limits.memory = memory;
         }
-        let socket = socket::Socket::new(stream, by_kernel);
+        let socket = socket::Socket::new(stream, by_kernel, self.encryption.server.is_some());
         if let Err(error) = serve_socket(&socket, received, origin, backend, limits).await {
             log_end(&name, address, &error);
         }

@@ -26,6 +26,12 @@ impl Pace {
         *self = Pace::begin(self.patience, now);
     }
 
+    /// Takes a short wait out of the present interval, because it was not the client's fault.
+    pub(crate) fn excuse(&mut self, wait: Duration) {
+        self.last += wait;
+        self.until += wait;
+    }
+
     /// The latest time for the next check.
     pub(crate) fn due(&self) -> Instant {
         self.until.min(self.last + self.patience)

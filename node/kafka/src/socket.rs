@@ -5,12 +5,21 @@ use std::io::{self, IoSlice};
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
+use kraft_base::limits::one_at_a_time::OneAtATime;
 use kraft_storage::FileRange;
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 /// The bytes of a file that are copied at once. TLS buffers no more.
 const COPIED: usize = 64 * 1024;
+
+/// An encrypted connection that has more to do waits here. Between two of them all other tasks of the
+/// thread run, so a request waits for one turn, and not for one of each connection. The permit ends
+/// before the work, which may wait for the client.
+pub(crate) async fn next_turn() {
+    thread_local!(static TURNS: OneAtATime = OneAtATime::default());
+    TURNS.with(OneAtATime::clone).acquire().await.yield_and_release().await;
+}
 
 /// A part of a response with ranges of files.
 pub enum Part<'a> {
@@ -26,11 +35,13 @@ pub(crate) type SendFile<S> =
 pub struct Socket<S> {
     stream: RefCell<S>,
     send_file: SendFile<S>,
+    /// Each byte that it sends costs processor time.
+    pub is_encrypted: bool,
 }
 
 impl<S: AsyncWrite + Unpin> Socket<S> {
-    pub fn new(stream: S, send_file: SendFile<S>) -> Socket<S> {
-        Socket { stream: RefCell::new(stream), send_file }
+    pub fn new(stream: S, send_file: SendFile<S>, is_encrypted: bool) -> Socket<S> {
+        Socket { stream: RefCell::new(stream), send_file, is_encrypted }
     }
 
     pub fn poll_write(
@@ -40,6 +51,10 @@ impl<S: AsyncWrite + Unpin> Socket<S> {
     ) -> Poll<io::Result<usize>> {
         let stream = &mut *self.stream.borrow_mut();
         match slices {
+            // TLS would go on with a single slice until the socket is full.
+            [one] if self.is_encrypted => {
+                Pin::new(stream).poll_write(cx, &one[..one.len().min(COPIED)])
+            }
             [one] => Pin::new(stream).poll_write(cx, one),
             _ => Pin::new(stream).poll_write_vectored(cx, slices),
         }

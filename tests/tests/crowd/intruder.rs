@@ -1,9 +1,13 @@
 //! A user with permissions for one topic attacks a cluster of `kraft up --secure`, while another user writes
 //! to another topic on the same broker.
+//!
+//! The test counts the other user's records. Their latency is judged only with `KRAFT_TEST_LATENCY=1`,
+//! which is for a release build.
 
 use std::fs;
 use std::net::SocketAddr;
 use std::sync::PoisonError;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
 
 use kraft_tests::crowd::{Crowd, Size};
@@ -25,6 +29,9 @@ const USERS: &str = "--set=listener.name.sasl_ssl.plain.sasl.jaas.config=\
 /// Fewer clients than without TLS, because this process pays for the handshakes, too.
 const CROWD: Size =
     Size { silent: 50, waiting: 50, repeating: 4, visitors_a_second: 20, ..Size::FULL };
+
+/// So many records of the victim are acknowledged after each step, while the crowd stays.
+const RECORDS_PER_STEP: usize = 5;
 
 /// Three combined nodes. One of them leads partition 0 of both topics.
 struct Scene {
@@ -69,18 +76,32 @@ impl Scene {
         [0, 1, 2].map(|node| status["nodes"][node]["pid"].as_u64().expect("it runs") as u32)
     }
 
-    fn attack(&self, broker: SocketAddr) {
+    /// `acknowledged` counts the victim's records.
+    fn attack(&self, broker: SocketAddr, acknowledged: &AtomicUsize) {
+        let victim_goes_on = || {
+            let wanted = acknowledged.load(Ordering::Relaxed) + RECORDS_PER_STEP;
+            eventually("the victim's records are acknowledged during the attack", || {
+                (acknowledged.load(Ordering::Relaxed) >= wanted).then_some(())
+            });
+        };
         let listeners = ["bootstrap", "login_bootstrap", "controllers"].map(|it| self.address(it));
         let _crowd = Crowd::gather(broker, OWN, PRELOADED as i64, CROWD);
         let _held = listeners.map(attacks::hold_handshakes);
         let _unread = attacks::pipeline_without_reading(broker);
-        attacks::send_garbage(broker);
-        attacks::use_other_topics(broker);
-        attacks::pose_as_follower(broker);
-        attacks::administer(broker);
-        attacks::send_expensive_pattern(broker);
-        attacks::produce_false_batches(broker);
+        victim_goes_on();
+        for step in [
+            attacks::send_garbage,
+            attacks::use_other_topics,
+            attacks::pose_as_follower,
+            attacks::administer,
+            attacks::send_expensive_pattern,
+            attacks::produce_false_batches,
+        ] {
+            step(broker);
+            victim_goes_on();
+        }
         listeners.into_iter().chain([broker]).for_each(attacks::pose_as_node);
+        victim_goes_on();
         let newcomer = self.log_in("victim");
         let served = wire::latest_offset(&mut connect(newcomer.address), FOREIGN, 0);
         assert_eq!(served.expect("another user can log in meanwhile").0, 0);
@@ -100,11 +121,12 @@ fn preload(broker: SocketAddr) {
     });
 }
 
-/// On a slow machine, this attack delays a record of a debug build by up to 1.35 s. The limit is meant to find a stall.
-const SECURE_SLOWDOWN: u32 = 2;
-
 /// Writes with acks=all and without retries.
-fn write_until(connection: &mut Connection, is_over: impl Fn() -> bool) -> Vec<Acked> {
+fn write_until(
+    connection: &mut Connection,
+    count: &AtomicUsize,
+    is_over: impl Fn() -> bool,
+) -> Vec<Acked> {
     let mut acked = Vec::new();
     while !is_over() {
         let value = format!("record {}", acked.len()).into_bytes();
@@ -113,6 +135,7 @@ fn write_until(connection: &mut Connection, is_over: impl Fn() -> bool) -> Vec<A
         let (code, offset) = produced.expect("the victim is served");
         assert_eq!(code, 0);
         acked.push(Acked { value, offset, at: Instant::now() });
+        count.store(acked.len(), Ordering::Relaxed);
         std::thread::sleep(PAUSE);
     }
     acked
@@ -132,17 +155,20 @@ fn a_login_for_one_topic_can_neither_read_nor_stop_anything_else() {
     let mut connection = connect(victim.address);
     assert_eq!(wire::latest_offset(&mut connection, FOREIGN, 0).expect("a response"), (0, 0));
     let time_before = processor_time(pid);
+    let count = AtomicUsize::new(0);
     let acked = std::thread::scope(|threads| {
-        let attack = threads.spawn(|| scene.attack(intruder.address));
-        write_until(&mut connection, || attack.is_finished())
+        let attack = threads.spawn(|| scene.attack(intruder.address, &count));
+        write_until(&mut connection, &count, || attack.is_finished())
     });
     let (slowest, allowed, memory) =
-        (slowest(&acked), allowed(pid, time_before) * SECURE_SLOWDOWN, memory(pid, "VmHWM"));
+        (slowest(&acked), allowed(pid, time_before), memory(pid, "VmHWM"));
     println!(
         "slowest acks=all {slowest:?} of {} (allowed {allowed:?}); memory {memory} MiB",
         acked.len()
     );
-    assert!(slowest < allowed, "a record took {slowest:?}");
+    if std::env::var("KRAFT_TEST_LATENCY").is_ok_and(|value| value == "1") {
+        assert!(slowest < allowed, "a record took {slowest:?}");
+    }
     assert!(memory < MEMORY_MIB, "the broker took {memory} MiB");
     assert_eq!(state(), before);
     let (_, end, log) = wire::fetch(&mut connection, FOREIGN, 0, 0).expect("a response");

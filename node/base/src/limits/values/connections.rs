@@ -54,5 +54,13 @@ pub const CLIENT_FRAME_TIME: Duration = Duration::from_secs(50);
 pub const CLIENT_PACE_BYTES: usize = 128 * 1024;
 pub const CLIENT_PACE_TIME: Duration = Duration::from_secs(2);
 
+/// The bytes that a connection encrypts before the other tasks of its thread run. They take about
+/// half a millisecond.
+pub const ENCRYPTED_TURN: usize = 256 * 1024;
+
+/// The unanswered requests that an encrypted connection reads in one turn. Java's clients have at
+/// most five.
+pub const ENCRYPTED_TURN_REQUESTS: usize = 8;
+
 /// Finished responses that are combined into one write.
 pub const RESPONSE_COALESCE: usize = 1024 * 1024;
