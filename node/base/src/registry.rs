@@ -68,6 +68,8 @@ pub struct Misfit {
     pub has_unknown_id: bool,
     /// Such as "the value of record 3 has no schema id".
     pub why: String,
+    /// The record's index in its batch. It is unknown if one of several records has ended a worker.
+    pub record: Option<usize>,
 }
 
 /// Kafka's errors as those of the registry: `error_code`, whose first three digits are the status.

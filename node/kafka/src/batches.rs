@@ -66,7 +66,15 @@ pub(crate) struct Checker<'a> {
 #[derive(Clone, Debug)]
 pub(crate) struct Rejected {
     pub refusal: Refusal,
-    pub records: Vec<Fault>,
+    pub records: Vec<InvalidRecord>,
+}
+
+/// An entry of RecordErrors (KIP-467).
+#[derive(Clone, Debug)]
+pub(crate) struct InvalidRecord {
+    /// Its index in the batch.
+    pub index: i32,
+    pub why: String,
 }
 
 impl From<Refusal> for Rejected {
@@ -279,5 +287,7 @@ fn rejected(refused: Refused) -> Rejected {
             Reason::Time { .. } => (ErrorCode::InvalidTimestamp, faults),
         },
     };
+    let invalid = |Fault { index, reason }| InvalidRecord { index, why: reason.to_string() };
+    let records = records.into_iter().map(invalid).collect();
     Rejected { refusal: Refusal::new(code, message), records }
 }

@@ -4,12 +4,13 @@
 //! Nothing runs between requests. Each one first replays what the log has gained, also from other
 //! writers. [`Leader::answer`] shows the whole way of a request.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::sync::Arc;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use kraft_base::limits::REGISTRY_LEASE;
 use kraft_base::registry::{ApiRequest, ApiResponse, RegistryAnswer, RegistryQuestion, Unanswered};
 use kraft_base::trace::Recorder;
 use kraft_isolation::Workers;
@@ -22,11 +23,13 @@ use kraft_model::schemas::{
 use kraft_model::trace::Track;
 use kraft_model::{Epoch, ErrorCode, LeaderEpoch, Offset, Shipped, TopicPartition};
 use tokio::sync::Mutex;
+use tokio::time::{Instant, sleep_until};
 
 use crate::api::{self, Call, Error, Parser, Plan};
 use crate::batches;
 use crate::broker::Broker;
 use crate::lanes::Lanes;
+use crate::revision::Revision;
 
 pub(crate) struct Leader<B> {
     pub broker: B,
@@ -34,6 +37,8 @@ pub(crate) struct Leader<B> {
     shell: Mutex<Shell>,
     /// This is a copy of the machine's committed state, so that a read need not wait for a change.
     published: RefCell<Option<Published>>,
+    /// Until then some broker may validate records without asking for the [`Revision`].
+    leased_until: Cell<Instant>,
     pub parser: Parser,
     pub lanes: Lanes,
 }
@@ -65,6 +70,7 @@ impl<B: Broker> Leader<B> {
             broker,
             shell: Mutex::default(),
             published: RefCell::default(),
+            leased_until: Cell::new(Instant::now()),
             parser: Parser::new(workers),
             lanes: Lanes::default(),
         }
@@ -81,12 +87,21 @@ impl<B: Broker> Leader<B> {
             let standing = self.broker.standing(partition).await?;
             let leadership = Leadership { partition, epoch: standing.epoch };
             let registry = self.replayed(leadership, standing.high_watermark).await?;
+            if Revision::is_asked_by(request) {
+                self.note_lease();
+                return Ok(Revision::response(standing.epoch, registry.end()));
+            }
             let response = match self.plan(registry, request).await? {
                 Plan::Lasting(response) => return Ok(response),
                 Plan::Current(response) => response,
                 Plan::Change(change, respond) => match self.submit(partition, &change).await? {
                     // The commit has shown that this broker leads.
-                    Submitted::Committed(outcome) => return Ok(api::ok(&respond(outcome))),
+                    Submitted::Committed(outcome) => {
+                        if removes_schemas(&change) {
+                            sleep_until(self.leased_until.get()).await;
+                        }
+                        return Ok(api::ok(&respond(outcome)));
+                    }
                     Submitted::Refused(refusal) => Error::refused(&change, refusal).into(),
                     Submitted::Outdated => continue,
                 },
@@ -94,6 +109,10 @@ impl<B: Broker> Leader<B> {
             self.confirm_leadership(partition, &standing).await?;
             return Ok(response);
         }
+    }
+
+    fn note_lease(&self) {
+        self.leased_until.set(Instant::now() + REGISTRY_LEASE);
     }
 
     /// Runs [`api::plan_with`] in the lane for this kind of request.
@@ -166,6 +185,8 @@ impl<B: Broker> Leader<B> {
                 None => self.broker.open_recorder().map_err(storage_error)?,
             };
             shell.restart(leadership, recorder);
+            // The last leader may just have given one.
+            self.note_lease();
         }
         // A change whose client has gone may be in the log or not. The machine forgets it, and the
         // log decides.
@@ -287,6 +308,15 @@ impl Shell {
             None => Registry::default(),
         }
     }
+}
+
+/// After a soft deletion an id still has its schema.
+fn removes_schemas(change: &Change) -> bool {
+    matches!(
+        change,
+        Change::DeleteSubject { is_permanent: true, .. }
+            | Change::DeleteVersion { is_permanent: true, .. }
+    )
 }
 
 /// Somebody else may have created the topic, or changed it.

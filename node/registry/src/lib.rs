@@ -35,6 +35,7 @@ mod http;
 mod json;
 mod lanes;
 mod leader;
+mod revision;
 mod router;
 mod validation;
 

@@ -16,6 +16,7 @@ use tokio::time::{sleep, timeout};
 use crate::api::{self, Call, Error, Plan, code};
 use crate::broker::Broker;
 use crate::leader::Leader;
+use crate::revision::Revision;
 
 /// The pause between two attempts doubles, from the first to the longest. Making a link takes about a
 /// millisecond.
@@ -33,7 +34,7 @@ pub struct Router<B> {
 
 /// Where the metadata says that requests must go.
 #[derive(Clone, Copy, PartialEq, Eq)]
-struct Destination {
+pub(crate) struct Destination {
     partition: TopicPartition,
     leader: Option<NodeId>,
 }
@@ -44,6 +45,10 @@ impl Destination {
         let topic = image.topic_named(SCHEMAS_TOPIC)?;
         let partition = TopicPartition { topic: topic.id, partition: 0 };
         Some(Destination { partition, leader: topic.partitions.get(&0)?.leader })
+    }
+
+    pub(crate) fn has_leader(&self) -> bool {
+        self.leader.is_some()
     }
 }
 
@@ -61,6 +66,15 @@ impl<B: Broker> Router<B> {
         &self.leader.broker
     }
 
+    pub(crate) fn destination(&self) -> Option<Destination> {
+        Destination::of(&self.broker().images().borrow())
+    }
+
+    /// Returns `None` if no leader answers, or if it is of an earlier release.
+    pub(crate) async fn revision(&self) -> Option<Revision> {
+        Revision::of(self.repeat_until_answered(&Revision::request()).await)
+    }
+
     /// Answers another broker.
     pub async fn answer(&self, question: RegistryQuestion) -> RegistryAnswer {
         match question {
@@ -75,7 +89,7 @@ impl<B: Broker> Router<B> {
 
     /// A request is forwarded only once. If this broker does not lead, the sender tries again.
     async fn answer_forwarded(&self, request: &ApiRequest) -> Result<ApiResponse, Unanswered> {
-        let Some(destination) = Destination::of(&self.broker().images().borrow()) else {
+        let Some(destination) = self.destination() else {
             return Err(ErrorCode::NotLeaderOrFollower.into());
         };
         match timeout(REGISTRY_TIME, self.leader.answer(destination.partition, request)).await {
@@ -90,9 +104,13 @@ impl<B: Broker> Router<B> {
             Ok(call) => api::constant(&call.route, self.broker().cluster_name()),
             Err(error) => return error.into(),
         };
-        if let Some(response) = constant {
-            return response;
+        match constant {
+            Some(response) => response,
+            None => self.repeat_until_answered(request).await,
         }
+    }
+
+    async fn repeat_until_answered(&self, request: &ApiRequest) -> ApiResponse {
         let mut last_failure = ErrorCode::RequestTimedOut;
         let attempts = async {
             let mut pause = FIRST_PAUSE;

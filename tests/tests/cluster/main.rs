@@ -65,5 +65,6 @@ mod stumbles;
 mod surroundings;
 mod traces;
 mod transactions;
+mod validation;
 mod verify;
 mod voters;

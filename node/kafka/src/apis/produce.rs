@@ -19,14 +19,14 @@ use super::wire::{
     PARTITION_BYTES, is_internal, leader_id, refused, string, timeout, topic_id, topic_name,
 };
 use super::{Api, Call, Granted, Operation, Reply, Versions, verbatim};
-use crate::batches::{Checker, Rejected, admit};
+use crate::batches::{Checker, InvalidRecord, Rejected, admit};
 use crate::call::Cluster;
 
 use kraft_base::limits::{BUDGET_SMALL, RECORD_ERROR_BYTES, RECORD_ERRORS};
 use kraft_base::partitions::{ProduceItem, Produced};
 use kraft_config::TopicRules;
 use kraft_messages::VERBATIM_TAG;
-use kraft_records::{Fault, RecordBatch};
+use kraft_records::RecordBatch;
 
 /// The first version that names the new leader (KIP-951).
 const LEADER_VERSION: i16 = 10;
@@ -223,7 +223,7 @@ async fn check(
     let (cluster_ms, decompressed_bytes) = (call.now_ms(), call.config().max_decompressed_bytes);
     let checker = Checker { version: call.version, cluster_ms, decompressed_bytes, turns };
     let batch = admit(batch, &rules, room, checker).await?;
-    call.check_schemas(&topic.name, &batch, rules.needs_schemas).await?;
+    call.check_schemas(&topic.name, &batch, rules.needs_schemas, room).await?;
     // The request's memory covers only the batch as it was sent.
     if !call.reserve(batch.len().saturating_sub(size)) {
         let message =
@@ -284,10 +284,10 @@ fn partition(index: i32, outcome: Outcome) -> PartitionProduceResponse {
     }
 }
 
-fn record_error(fault: &Fault) -> BatchIndexAndErrorMessage {
+fn record_error(record: &InvalidRecord) -> BatchIndexAndErrorMessage {
     BatchIndexAndErrorMessage::default()
-        .with_batch_index(fault.index)
-        .with_batch_index_error_message(Some(string(&fault.reason.to_string())))
+        .with_batch_index(record.index)
+        .with_batch_index_error_message(Some(string(&record.why)))
 }
 
 fn current(

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use kraft_base::limits::{LONGEST_WAIT, WAITING_ITEM_BYTES};
+use kraft_base::limits::{LONGEST_WAIT, RECORD_ERROR_BYTES, WAITING_ITEM_BYTES};
 use kraft_base::partitions::{
     FetchItem, FetchSpec, Fetched, FileRanges, ListOffset, ListedOffset, LogDirInfo, ProduceItem,
     ProduceOrder, Produced, Trouble, Waits, Watch,
@@ -19,6 +19,7 @@ use tokio::time::timeout;
 
 use super::Call;
 use crate::access::{Granted, WholeCluster};
+use crate::batches::{InvalidRecord, Rejected};
 
 /// How much a Fetch asks for, and how long it waits.
 #[derive(Clone, Copy, Debug)]
@@ -26,6 +27,10 @@ pub struct FetchLimits {
     pub max_wait: Duration,
     pub min_bytes: usize,
     pub max_bytes: usize,
+}
+
+fn invalid_record(Misfit { record, why, .. }: Misfit) -> Option<InvalidRecord> {
+    Some(InvalidRecord { index: record?.try_into().ok()?, why })
 }
 
 impl Call {
@@ -64,13 +69,15 @@ impl Call {
     }
 
     /// # Errors
-    /// The topic needs a schema for its keys or its values, and a record does not fit one.
+    /// The topic needs a schema for its keys or its values, and a record does not fit one. At most
+    /// `room` such records are listed.
     pub(crate) async fn check_schemas(
         &self,
         topic: &str,
         batch: &bytes::Bytes,
         [key, value]: [bool; 2],
-    ) -> Result<(), Refusal> {
+        room: usize,
+    ) -> Result<(), Rejected> {
         if !key && !value {
             self.observe_schemas(topic, batch);
             return Ok(());
@@ -84,14 +91,18 @@ impl Call {
             );
             Refusal::new(ErrorCode::RequestTimedOut, message)
         };
-        let Some(Misfit { why, .. }) = misfits.await.map_err(unavailable)?.into_iter().next()
-        else {
-            return Ok(());
-        };
-        Err(Refusal::new(
-            ErrorCode::InvalidRecord,
-            format!("{why}; the topic validates schemas (confluent.*.schema.validation)"),
-        ))
+        let misfits = misfits.await.map_err(unavailable)?;
+        let Some(Misfit { why, .. }) = misfits.first() else { return Ok(()) };
+        let message = format!("{why}; the topic validates schemas (confluent.*.schema.validation)");
+        let mut records = Vec::from_iter(misfits.into_iter().filter_map(invalid_record));
+        // The key and the value of a record may both be misfits.
+        records.dedup_by_key(|record| record.index);
+        records.truncate(room);
+        // The first text stays whole, because Java's producer shows it instead of the message.
+        for record in records.iter_mut().skip(1) {
+            record.why = record.why.chars().take(RECORD_ERROR_BYTES).collect();
+        }
+        Err(Rejected { refusal: Refusal::new(ErrorCode::InvalidRecord, message), records })
     }
 
     /// Appends; the results are in the order of `items`.

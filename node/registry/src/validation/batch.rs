@@ -62,11 +62,14 @@ pub(super) struct Batch {
 }
 
 impl Batch {
-    pub(super) fn named_schemas(&self) -> BTreeSet<NamedSchema> {
-        let mut named = BTreeSet::new();
+    /// Returns each schema once, in the order of the records.
+    pub(super) fn named_schemas(&self) -> Vec<NamedSchema> {
+        let (mut named, mut seen) = (Vec::new(), BTreeSet::new());
         self.for_each_part(|position, framed| {
-            if let Some(framed) = framed {
-                named.insert(NamedSchema { part: position.part, id: framed.id });
+            let Some(framed) = framed else { return };
+            let schema = NamedSchema { part: position.part, id: framed.id };
+            if seen.insert(schema) {
+                named.push(schema);
             }
         });
         named

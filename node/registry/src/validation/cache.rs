@@ -1,7 +1,8 @@
 //! The schemas that a broker has fetched from the registry, to validate records with.
 //!
-//! No entry is refreshed, because an id keeps its schema (R1). The cache does not notice a permanent
-//! deletion, or an import that then gives the id to another schema.
+//! A permanent deletion frees an id, and an import can give it to another schema. So an entry counts
+//! only at the registry's [`Revision`] at which it was fetched. The workers need not forget anything,
+//! because they know a schema by the digest of its texts.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,6 +12,8 @@ use kraft_model::TopicId;
 use kraft_schemas::wire::SchemaId;
 use kraft_schemas::{Format, Import};
 use serde::Deserialize;
+
+use crate::revision::Revision;
 
 /// Beyond this number of schemas, or these bytes of their texts, all of them are forgotten.
 const KEPT_SCHEMAS: usize = 1_000;
@@ -70,22 +73,40 @@ pub(super) struct CacheKey {
     pub id: SchemaId,
 }
 
+pub(super) struct Entry {
+    pub schema: Registered,
+    /// The size of its texts.
+    pub bytes: usize,
+    /// What the registry had said last when the schema was asked for.
+    pub revision: Option<Revision>,
+}
+
 #[derive(Default)]
 pub(super) struct Cache {
-    schemas: BTreeMap<CacheKey, Registered>,
+    entries: BTreeMap<CacheKey, Entry>,
     bytes: usize,
 }
 
 impl Cache {
-    pub(super) fn get(&self, key: &CacheKey) -> Option<Registered> {
-        self.schemas.get(key).cloned()
+    /// While the present revision is unknown, an entry of any revision counts.
+    pub(super) fn get(&self, key: &CacheKey, present: Option<&Revision>) -> Option<Registered> {
+        let entry = self.entries.get(key)?;
+        let counts = present.is_none() || entry.revision.as_ref() == present;
+        counts.then(|| entry.schema.clone())
     }
 
-    pub(super) fn insert(&mut self, key: CacheKey, schema: Registered, bytes: usize) {
-        if self.schemas.len() >= KEPT_SCHEMAS || self.bytes >= KEPT_BYTES {
+    pub(super) fn insert(&mut self, key: CacheKey, entry: Entry) {
+        self.remove(&key);
+        if self.entries.len() >= KEPT_SCHEMAS || self.bytes >= KEPT_BYTES {
             *self = Cache::default();
         }
-        self.bytes += bytes;
-        self.schemas.insert(key, schema);
+        self.bytes += entry.bytes;
+        self.entries.insert(key, entry);
+    }
+
+    pub(super) fn remove(&mut self, key: &CacheKey) {
+        if let Some(entry) = self.entries.remove(key) {
+            self.bytes -= entry.bytes;
+        }
     }
 }

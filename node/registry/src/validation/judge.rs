@@ -3,7 +3,7 @@
 //! A batch can take long, so it is judged in *turns*, between which other batches get the place in the
 //! pool. Each turn decompresses the batch again, so a batch that waits holds little memory.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use kraft_base::limits::REGISTRY_VALIDATION_TURN;
@@ -14,10 +14,21 @@ use kraft_schemas::wire::{Framed, SchemaId};
 use super::batch::{Batch, NamedSchema, Position};
 use super::cache::Registered;
 
+/// A producer is told of at most so many misfits of a batch. Each can cost a way to a worker.
+const NAMED_MISFITS: usize = 100;
+
+/// What the registry has said about the ids of a batch. After many unknown ones it was not asked
+/// about the rest.
+#[derive(Default)]
+pub(super) struct Schemas {
+    pub registered: BTreeMap<NamedSchema, Registered>,
+    pub unknown: BTreeSet<NamedSchema>,
+}
+
 /// Why a batch is validated.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Purpose {
-    /// Its producer waits. One misfit refuses the batch, so no others are looked for.
+    /// Its producer waits. One misfit refuses the batch, so others are looked for only in that turn.
     Enforce,
     /// It is only observed for `kraft report`, which wants all misfits.
     Observe,
@@ -32,8 +43,7 @@ pub(super) enum Progress {
 
 pub(super) struct Judge {
     batch: Batch,
-    /// The schemas that the batch names, and that the registry has.
-    schemas: BTreeMap<NamedSchema, Registered>,
+    schemas: Schemas,
     purpose: Purpose,
     /// Where the next turn begins.
     next: Position,
@@ -65,11 +75,7 @@ struct Queued {
 }
 
 impl Judge {
-    pub(super) fn new(
-        batch: Batch,
-        schemas: BTreeMap<NamedSchema, Registered>,
-        purpose: Purpose,
-    ) -> Judge {
+    pub(super) fn new(batch: Batch, schemas: Schemas, purpose: Purpose) -> Judge {
         Judge { batch, schemas, purpose, next: Position::FIRST, misfits: Vec::new() }
     }
 
@@ -78,6 +84,9 @@ impl Judge {
     pub(super) fn take_turn(&mut self) -> Result<Progress, Error> {
         match self.judge_rest_of_batch() {
             Ok(()) | Err(Stop::Verdict) => Ok(Progress::Finished),
+            Err(_) if self.purpose == Purpose::Enforce && !self.misfits.is_empty() => {
+                Ok(Progress::Finished)
+            }
             Err(Stop::Pause(next)) => {
                 self.next = next;
                 Ok(Progress::NeedsAnotherTurn)
@@ -106,21 +115,28 @@ impl Judge {
         framed: Option<Framed<'_>>,
     ) -> Result<(), Stop> {
         let Some(framed) = framed else {
-            return self.note_behind_queue(turn, misfit(format!("{position} has no schema id")));
+            return self.note_behind_queue(turn, misfit(position, "has no schema id"));
         };
         let id = framed.id;
-        match self.schemas.get(&NamedSchema { part: position.part, id }) {
+        let named = NamedSchema { part: position.part, id };
+        match self.schemas.registered.get(&named) {
             Some(Registered::Parsed(schema)) => {
                 turn.queue.validate(Queued { position, id }, schema, &framed);
                 if turn.queue.is_full() { self.validate_queue(turn) } else { Ok(()) }
             }
             Some(Registered::Unparsable(why)) => {
-                let why = format!("{position} has the schema {id}, which cannot be parsed: {why}");
-                self.note_behind_queue(turn, misfit(why))
+                let fault = format!("has the schema {id}, which cannot be parsed: {why}");
+                self.note_behind_queue(turn, misfit(position, &fault))
+            }
+            // The id may be valid, and a producer must not be told to drop a valid record.
+            None if self.purpose == Purpose::Enforce && !self.schemas.unknown.contains(&named) => {
+                self.validate_queue(turn)?;
+                Err(Stop::Verdict)
             }
             None => {
-                let why = format!("{position} has the schema id {id}, which the registry lacks");
-                self.note_behind_queue(turn, Misfit { has_unknown_id: true, why })
+                let fault = format!("has the schema id {id}, which the registry lacks");
+                let misfit = Misfit { has_unknown_id: true, ..misfit(position, &fault) };
+                self.note_behind_queue(turn, misfit)
             }
         }
     }
@@ -143,9 +159,8 @@ impl Judge {
                 match result {
                     Ok(()) => {}
                     Err(Error::Invalid(why)) => {
-                        self.note(misfit(format!(
-                            "{position} does not fit its schema {id}: {why}"
-                        )))?;
+                        let fault = format!("does not fit its schema {id}: {why}");
+                        self.note(misfit(position, &fault))?;
                     }
                     Err(error) => return Err(Stop::NoWorker(error)),
                 }
@@ -159,13 +174,13 @@ impl Judge {
     fn abort(&mut self, turn: &Turn, first: Position, why: &str) -> Stop {
         let first_record = first.record;
         let last_record = turn.queue.waiting().last().map_or(0, |last| last.position.record);
-        let suspects = if last_record > first_record {
-            format!("one of the records {first_record} to {last_record} of a batch")
+        let (suspects, record) = if last_record > first_record {
+            (format!("one of the records {first_record} to {last_record} of a batch"), None)
         } else {
-            format!("record {first_record} of a batch")
+            (format!("record {first_record} of a batch"), Some(first_record))
         };
-        self.misfits
-            .push(misfit(format!("{suspects} cannot be checked against its schema: {why}")));
+        let why = format!("{suspects} cannot be checked against its schema: {why}");
+        self.misfits.push(Misfit { has_unknown_id: false, why, record });
         Stop::Verdict
     }
 
@@ -178,12 +193,14 @@ impl Judge {
     fn note(&mut self, misfit: Misfit) -> Result<(), Stop> {
         self.misfits.push(misfit);
         match self.purpose {
-            Purpose::Enforce => Err(Stop::Verdict),
-            Purpose::Observe => Ok(()),
+            Purpose::Enforce if self.misfits.len() >= NAMED_MISFITS => Err(Stop::Verdict),
+            Purpose::Enforce | Purpose::Observe => Ok(()),
         }
     }
 }
 
-fn misfit(why: String) -> Misfit {
-    Misfit { has_unknown_id: false, why }
+/// `fault` completes a sentence about the key or the value: "has no schema id".
+fn misfit(position: Position, fault: &str) -> Misfit {
+    let why = format!("{position} {fault}");
+    Misfit { has_unknown_id: false, why, record: Some(position.record) }
 }

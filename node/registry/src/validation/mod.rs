@@ -2,7 +2,7 @@
 //!
 //! The [`Validator`] collects the schema ids in the `batch`, takes each schema from its `cache` or from
 //! the registry, and lets a `judge` send the payloads to a worker. A key or a value that names no
-//! registered schema, or does not fit it, is a [`Misfit`].
+//! registered schema, or does not fit it, is a [`Misfit`]. The `lease` says when the cache is out of date.
 //!
 //! The Produce API calls this before it appends to a topic with `confluent.key.schema.validation` or
 //! `confluent.value.schema.validation`, and refuses a batch that has a misfit with `INVALID_RECORD`. The
@@ -11,9 +11,9 @@
 mod batch;
 mod cache;
 mod judge;
+mod lease;
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -27,11 +27,13 @@ use kraft_model::schemas::SCHEMAS_TOPIC;
 use kraft_schemas::wire::SchemaId;
 use tokio::time::timeout;
 
-use self::batch::{Batch, NamedSchema, Part};
-use self::cache::{Cache, CacheKey, Registered};
-use self::judge::{Judge, Progress, Purpose};
+use self::batch::{Batch, Part};
+use self::cache::{Cache, CacheKey, Entry, Registered};
+use self::judge::{Judge, Progress, Purpose, Schemas};
+use self::lease::Lease;
 use crate::broker::Broker;
 use crate::lanes::Lane;
+use crate::revision::Revision;
 use crate::router::Router;
 
 /// After so many ids of one batch that the registry lacks, one more ends the asking. Bytes without a
@@ -41,17 +43,23 @@ const UNKNOWN_IDS: usize = 8;
 pub struct Validator<B> {
     router: Rc<Router<B>>,
     cache: RefCell<Cache>,
+    lease: Lease,
     /// The number of batches that are being checked for the report.
     observed: Cell<usize>,
 }
 
 impl<B: Broker> Validator<B> {
     pub fn new(router: Rc<Router<B>>) -> Validator<B> {
-        Validator { router, cache: RefCell::default(), observed: Cell::new(0) }
+        Validator {
+            router,
+            cache: RefCell::default(),
+            lease: Lease::default(),
+            observed: Cell::new(0),
+        }
     }
 
-    /// Finds the misfits of a batch. If a producer waits for it, only the first is returned. A record
-    /// that ends its worker is a misfit.
+    /// Finds the misfits of a batch. If a producer waits for it, the search for further ones is
+    /// limited. A record that ends its worker is a misfit.
     ///
     /// # Errors
     /// The registry does not answer, no worker does, or the batch takes too long. None of this is a
@@ -131,20 +139,22 @@ impl<B: Broker> Validator<B> {
         }
     }
 
-    /// Returns the schemas that the batch names, and that the registry has.
+    /// Looks up the schemas that the batch names.
     async fn schemas_of(
         &self,
         lane: &Lane,
         topic: &str,
         batch: Batch,
-    ) -> Result<BTreeMap<NamedSchema, Registered>, ErrorCode> {
-        let mut schemas = BTreeMap::new();
-        let mut unknown_ids = 0;
+    ) -> Result<Schemas, ErrorCode> {
+        let mut schemas = Schemas::default();
+        let revision = self.lease.revision(&self.router).await;
         for named in lane.run(move || batch.named_schemas()).await? {
-            match self.schema(lane, named.part.subject(topic), named.id).await? {
-                Some(schema) => _ = schemas.insert(named, schema),
-                None if unknown_ids == UNKNOWN_IDS => break,
-                None => unknown_ids += 1,
+            match self.schema(lane, named.part.subject(topic), named.id, revision.as_ref()).await? {
+                Some(schema) => _ = schemas.registered.insert(named, schema),
+                None => _ = schemas.unknown.insert(named),
+            }
+            if schemas.unknown.len() > UNKNOWN_IDS {
+                break;
             }
         }
         Ok(schemas)
@@ -156,11 +166,12 @@ impl<B: Broker> Validator<B> {
         lane: &Lane,
         subject: String,
         id: SchemaId,
+        revision: Option<&Revision>,
     ) -> Result<Option<Registered>, ErrorCode> {
         let images = self.router.broker().images();
         let schemas_topic = images.borrow().topic_ids.get(SCHEMAS_TOPIC).copied();
         let key = CacheKey { schemas_topic, subject, id };
-        if let Some(schema) = self.cache.borrow().get(&key) {
+        if let Some(schema) = self.cache.borrow().get(&key, revision) {
             return Ok(Some(schema));
         }
         let kind = match id {
@@ -169,12 +180,16 @@ impl<B: Broker> Validator<B> {
         };
         let target =
             format!("/schemas/{kind}/{id}?format=imports&subject={}", encode(&key.subject));
-        let Some(body) = self.get(target).await? else { return Ok(None) };
+        let Some(body) = self.get(target).await? else {
+            self.cache.borrow_mut().remove(&key);
+            return Ok(None);
+        };
         let bytes = body.len();
         let workers = Arc::clone(self.router.leader.parser.workers());
         let parsed = lane.run(move || Registered::parse(&workers, &body)).await?;
         let schema = parsed.map_err(no_worker)?;
-        self.cache.borrow_mut().insert(key, schema.clone(), bytes);
+        let entry = Entry { schema: schema.clone(), bytes, revision: revision.cloned() };
+        self.cache.borrow_mut().insert(key, entry);
         Ok(Some(schema))
     }
 

@@ -33,6 +33,16 @@ pub const REGISTRY_VALIDATION_TURN: Duration = Duration::from_millis(500);
 /// After this time the validation of a batch is given up. Producers wait 30 s by default.
 pub const REGISTRY_VALIDATION_TIME: Duration = Duration::from_secs(60);
 
+/// How long a broker validates with its cached schemas before it asks whether the registry has
+/// changed. A permanent deletion waits at most so long.
+pub const REGISTRY_LEASE: Duration = Duration::from_millis(200);
+
+/// How long producers wait for the answer to that question.
+pub const REGISTRY_LEASE_PATIENCE: Duration = Duration::from_secs(2);
+
+/// How long a broker does not ask a leader again that has not answered.
+pub const REGISTRY_LEASE_PAUSE: Duration = Duration::from_secs(10);
+
 /// The values of JSON in a request's body, where a schema is one. Each can take some hundred bytes of the broker's memory.
 pub const REGISTRY_BODY_VALUES: usize = 50_000;
 
