@@ -68,6 +68,9 @@ pub fn advice(error: &ClientError) -> Option<&'static str> {
         }
         ClientError::Connect { .. } => ADVERTISED,
         ClientError::Delivery { last, .. } if last.starts_with("cannot connect to ") => ADVERTISED,
+        ClientError::Delivery { last, .. } if last.contains("KAFKA_STORAGE_ERROR") => {
+            "the leader's disk is full or has failed: 'kraft health' says which"
+        }
         ClientError::Timeout { api, .. } => advice_on_timeout(*api),
         ClientError::Response { api, code, .. }
             if [ErrorCode::RequestTimedOut, ErrorCode::NotController]

@@ -8,15 +8,21 @@ mod encoded;
 mod encoder;
 mod writer;
 
+use std::time::Duration;
+
 use futures_util::future::LocalBoxFuture;
-use kraft_client::{Client, Producer};
+use kraft_client::{Client, ClientError, Producer};
 use kraft_formats::records::RecordReader;
-use kraft_output::{Context, Failure};
+use kraft_output::{Context, Failure, visible};
 
 pub(crate) use self::encoded::EncodedReader;
 pub use self::encoder::Encoder;
 pub(crate) use self::writer::Writer;
+use crate::health::Troubles;
 use crate::signals::Signals;
+
+/// How long a broker may take to say why records were not acknowledged.
+const PATIENCE: Duration = Duration::from_secs(1);
 
 /// Where the records come from.
 pub enum Source {
@@ -29,6 +35,20 @@ pub enum Source {
 /// The words with which every failure to produce begins.
 pub fn cannot_produce(topic: &str) -> String {
     format!("cannot produce to '{topic}'")
+}
+
+/// A full disk shows as several errors, because its replicas also leave the ISR. So the brokers are
+/// asked.
+async fn with_full_disk(client: &Client, failure: Failure) -> Failure {
+    let asking = tokio::time::timeout(2 * PATIENCE, Troubles::glance(client, PATIENCE));
+    let findings = asking.await.ok().and_then(Result::ok).unwrap_or_default();
+    match findings.into_iter().find(|finding| finding.kind == "disk-full") {
+        Some(full) => {
+            let why = format!("{}; {}", visible(&full.what), failure.reason());
+            failure.because(why).next(full.next)
+        }
+        None => failure,
+    }
 }
 
 /// Writes all records of `source`, closes the producer, and returns the number of acknowledged records.
@@ -49,6 +69,9 @@ pub fn produce<'a>(
         let sent = signals.unless(sending).await.unwrap_or_else(|code| Err(Failure::Command(code)));
         // The records before a bad line or a signal are written, too.
         match signals.unless(producer.close()).await.map_err(Failure::Command)? {
+            Err(error @ ClientError::Delivery { .. }) => {
+                Err(with_full_disk(client, Failure::of_client(failed(), &error)).await)
+            }
             Err(error) if !writer.has_failed => Err(error).doing(failed),
             closed => sent.and(closed.doing(failed)),
         }

@@ -3,6 +3,7 @@
 use kraft_base::limits::LINK_FULL_BACKOFF;
 use kraft_config::CoordinatorKind;
 use kraft_model::replica::{Event, FetchOutcome, Fetched};
+use kraft_model::schemas::SCHEMAS_TOPIC;
 use kraft_model::{ErrorCode, NodeId, Offset, TopicPartition};
 use kraft_peer::{FetchedPartition, Message, verify};
 use kraft_records::Records;
@@ -72,6 +73,7 @@ impl Replication {
             && let Some(slot) = core.slots.get(&id)
             && !core.metrics.space.admits_follower(&slot.directory, records.bytes.len())
             && !CoordinatorKind::is_internal(&slot.topic)
+            && &*slot.topic != SCHEMAS_TOPIC
         {
             *records = Records::empty(slot.end(), -1);
             self.fetch_later(core, id, LOOK);
