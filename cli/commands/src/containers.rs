@@ -59,6 +59,7 @@ pub(crate) async fn fill(
                 .next("see the logs of its containers"));
         }
     };
+    crate::whole::warn(&new.dir, &cluster);
     let removal = async {
         while !is_removed() {
             tokio::time::sleep(POLL).await;

@@ -3,14 +3,15 @@
 use std::time::{Duration, Instant};
 
 use kraft_local::cluster::{
-    self, Accident, Cluster, Node, NodeOrder, NodeState, ProcessId, Signal, Stat, SupervisorState,
-    not_running, note_fault, resume_all,
+    self, Accident, Cause, Cluster, Node, NodeOrder, NodeState, ProcessId, Signal, Stat,
+    SupervisorState, diagnose, has_come_up, not_running, note_fault, resume_all,
 };
 use kraft_local::target::Dir;
 use kraft_output::{Failure, counted, line, size};
 
 use super::select::{Select, node};
 
+/// The time in which the supervisor starts a node that it is ordered to start.
 const START_LIMIT: Duration = Duration::from_secs(5);
 /// A pause that is not seen within this time has been ended by another command.
 const PAUSE_LIMIT: Duration = Duration::from_secs(1);
@@ -59,6 +60,8 @@ pub struct ResumeArgs {
 }
 
 /// Stop nodes cleanly and start them again, or start those that are down
+///
+/// It fails with the reason if a node cannot start, or ends at once.
 #[derive(Debug, clap::Args)]
 pub struct RestartArgs {
     #[command(flatten)]
@@ -141,16 +144,14 @@ pub fn restart_node(dir: &Dir, id: i32) -> Result<ProcessId, Failure> {
             .next("start the cluster with 'kraft up'"));
     }
     let before = target.process();
-    // The supervisor may have started the node meanwhile, and then the port is its own.
-    // The engine of containers holds their ports itself.
-    if before.is_none()
-        && !Cluster::load(&dir.dir)?.in_containers
-        && let Some(why) = cluster::taken_port(&target.node)
-        && Target::find(dir, id)?.process().is_none()
-    {
-        return Err(Failure::new(format!("cannot restart node {id}"))
-            .because(why)
-            .next("stop that process, or move the cluster: 'kraft down', 'kraft up --port 0'"));
+    let cluster = Cluster::load(&dir.dir)?;
+    let concerns_it = |cause: &Cause| cause.node().is_none_or(|node| node == id);
+    let obstacles = diagnose(&dir.dir, &cluster)?.only(|cause| {
+        concerns_it(cause) && matches!(cause, Cause::NoProgram { .. } | Cause::PortTaken { .. })
+    });
+    // If the supervisor has started the node meanwhile, the port is its own.
+    if !obstacles.causes.is_empty() && Target::find(dir, id)?.process() == before {
+        return Err(obstacles.explain(Failure::new(format!("cannot restart node {id}"))));
     }
     // Before the signal: the supervisor then restarts the node at once.
     NodeOrder::Start.leave(&dir.dir, &target.node)?;
@@ -161,22 +162,38 @@ pub fn restart_node(dir: &Dir, id: i32) -> Result<ProcessId, Failure> {
             process.send(Signal::KILL)?;
         }
     }
-    wait_for_another(dir, id, before)
+    let process = wait_for_another(dir, id, before, target.restarts())?;
+    let diagnosis = diagnose(&dir.dir, &cluster)?.only(concerns_it);
+    let Some(process) = process else {
+        let failure = Failure::new(format!("node {id} did not start again"));
+        return Err(diagnosis.explain(failure.next("see 'kraft status' and 'kraft logs'")));
+    };
+    diagnosis.warn();
+    Ok(process)
 }
 
-fn wait_for_another(dir: &Dir, id: i32, before: Option<ProcessId>) -> Result<ProcessId, Failure> {
-    let deadline = Instant::now() + START_LIMIT;
+/// Returns a later process once it has come up, and `None` if it fails, or if none is started.
+fn wait_for_another(
+    dir: &Dir,
+    id: i32,
+    before: Option<ProcessId>,
+    restarts_before: u32,
+) -> Result<Option<ProcessId>, Failure> {
+    let mut deadline = Instant::now() + START_LIMIT;
     while Instant::now() < deadline {
-        let process = Target::find(dir, id)?.process();
-        if let Some(process) = process.filter(|process| Some(*process) != before) {
-            return Ok(process);
+        let target = Target::find(dir, id)?;
+        if target.has_failed_since(restarts_before) {
+            break;
+        }
+        if let Some(process) = target.process().filter(|process| Some(*process) != before) {
+            if has_come_up(&dir.dir, &target.node, &target.state) {
+                return Ok(Some(process));
+            }
+            deadline = Instant::now() + START_LIMIT;
         }
         std::thread::sleep(Duration::from_millis(20));
     }
-    Err(Failure::new(format!("node {id} did not start again")).next(match Cluster::load(&dir.dir)?.in_containers {
-        true => "see 'kraft compose ps --all'; 'kraft compose start' starts a container that is stopped",
-        false => "see 'kraft status' and 'kraft logs'",
-    }))
+    Ok(None)
 }
 
 struct Target {
@@ -195,6 +212,18 @@ impl Target {
 
     fn process(&self) -> Option<ProcessId> {
         self.state.node(self.node.id).and_then(NodeState::running)
+    }
+
+    fn restarts(&self) -> u32 {
+        self.state.node(self.node.id).map_or(0, |node| node.restarts)
+    }
+
+    /// Whether a process that began after so many restarts has ended with an error.
+    fn has_failed_since(&self, restarts: u32) -> bool {
+        let Some(node) = self.state.node(self.node.id) else { return false };
+        let has_ended = node.restarts > restarts + u32::from(node.process.is_some());
+        has_ended
+            && node.last_exit.as_ref().and_then(|exit| exit.code).is_some_and(|code| code != 0)
     }
 
     fn running(&self) -> Result<ProcessId, Failure> {

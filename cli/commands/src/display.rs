@@ -47,6 +47,14 @@ impl Display<'_> {
         }
     }
 
+    /// The next table goes below the text, instead of overwriting it.
+    pub(crate) fn warn(&mut self, text: &str) {
+        for line in text.lines() {
+            output::notice(line);
+            self.lines = 0;
+        }
+    }
+
     /// Writes the present table over the last one.
     pub(crate) fn refresh(&mut self) {
         // At the start, wait until every node has a process.

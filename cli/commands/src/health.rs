@@ -3,9 +3,12 @@
 use kraft_admin::block_on;
 use kraft_admin::health::{Controllers, Health, health};
 use kraft_admin::requests::watching::Watching;
-use kraft_local::cluster::Cluster;
+use kraft_local::cluster::{Cluster, Diagnosis, diagnose, with_causes};
 use kraft_local::target::Target;
-use kraft_output::{Failure, OutputArgs, cluster_reminder, counted, or_dash, size, visible};
+use kraft_output::{
+    Failure, OutputArgs, cluster_reminder, counted, notice, or_dash, size, visible,
+};
+use serde::Serialize;
 
 /// Show what is wrong with a cluster, and the command that mends it
 ///
@@ -14,7 +17,8 @@ use kraft_output::{Failure, OutputArgs, cluster_reminder, counted, or_dash, size
 /// cluster does not permit or offer becomes a hint whose kind begins with "unchecked-".
 ///
 /// JSON: {healthy, brokers, brokers_alive, active_controller, partitions, size_bytes, problems:
-/// [{kind, what, next, partitions, offsets: [{partition, broker, first, last}]}], hints}.
+/// [{kind, what, next, partitions, offsets: [{partition, broker, first, last}]}], hints, causes}.
+/// For a local cluster, 'causes' is as in 'kraft status'.
 #[derive(Debug, clap::Args)]
 pub struct HealthArgs {
     #[command(flatten)]
@@ -25,30 +29,48 @@ pub struct HealthArgs {
     output: OutputArgs,
 }
 
-pub fn run(args: &HealthArgs) -> Result<(), Failure> {
-    let (client, controllers) = (args.target.client()?, controllers(&args.target)?);
-    let health = block_on(args.watching.show(
-        args.output,
-        async |_| health(&client, &controllers).await,
-        text,
-    ))?;
-    if health.healthy { Ok(()) } else { Err(Failure::Violation) }
+#[derive(Serialize)]
+struct Answer {
+    #[serde(flatten)]
+    health: Health,
+    /// What the files and processes of a local cluster show.
+    causes: Diagnosis,
 }
 
-fn controllers(target: &Target) -> Result<Controllers, Failure> {
+pub fn run(args: &HealthArgs) -> Result<(), Failure> {
+    let (client, dir) = (args.target.client()?, &args.target.dir.dir);
+    let is_local = args.target.named_brokers()?.is_empty();
+    let local = is_local.then(|| Cluster::load(dir)).transpose()?;
+    let controllers = controllers(&args.target, local.as_ref())?;
+    let ask = async || {
+        let health = health(&client, &controllers).await;
+        let Some(cluster) = local.as_ref().map(|cluster| cluster.latest(dir)) else {
+            return Ok(Answer { health: health?, causes: Diagnosis::default() });
+        };
+        let health = health.map_err(|failure| with_causes(failure, dir, &cluster))?;
+        let causes = diagnose(dir, &cluster).unwrap_or_else(|failure| {
+            notice(&format!("warning: the nodes are not examined: {}", failure.reason()));
+            Diagnosis::default()
+        });
+        Ok(Answer { health, causes })
+    };
+    let answer = block_on(args.watching.show(args.output, async |_| ask().await, text))?;
+    if answer.health.healthy { Ok(()) } else { Err(Failure::Violation) }
+}
+
+fn controllers(target: &Target, local: Option<&Cluster>) -> Result<Controllers, Failure> {
     let timeout = target.timeout();
-    if !target.named_brokers()?.is_empty() {
+    let Some(cluster) = local else {
         return Ok(Controllers { local: Vec::new(), access: target.access()?, timeout });
-    }
-    let cluster = Cluster::load(&target.dir.dir)?;
+    };
     Ok(Controllers {
         local: cluster.controllers(),
-        access: target.access_or(cluster.access)?,
+        access: target.access_or(cluster.access.clone())?,
         timeout,
     })
 }
 
-fn text(health: &Health) -> String {
+fn text(Answer { health, causes }: &Answer) -> String {
     let mut text = format!(
         "{}: {} of {} {}, active controller {}, {}, {} on disks\n",
         if health.healthy { "healthy" } else { "not healthy" },
@@ -59,6 +81,7 @@ fn text(health: &Health) -> String {
         counted(health.partitions, "partition"),
         if health.has_sizes() { size(health.size_bytes) } else { "an unknown size".to_owned() },
     );
+    text += &causes.text();
     for (title, findings) in [("problem", &health.problems), ("hint", &health.hints)] {
         text.extend(
             findings

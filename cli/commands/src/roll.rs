@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use kraft_admin::block_on;
 use kraft_admin::quorum;
 use kraft_admin::requests::topics::{self, Waiting};
-use kraft_local::cluster::{Cluster, Node, wait_until_ready};
+use kraft_local::cluster::{Cluster, Node, wait_until_ready, with_causes};
 use kraft_local::target::Dir;
 use kraft_output::{Failure, line};
 
@@ -47,12 +47,13 @@ pub fn run(args: &RollArgs) -> Result<(), Failure> {
 async fn in_sync(dir: &Dir, cluster: &Cluster, limit: Duration) -> Result<(), Failure> {
     let deadline = Instant::now() + limit;
     let stops = |why: String| {
-        Err(Failure::new("the rolling restart stops")
+        let failure = Failure::new("the rolling restart stops")
             .because(why)
-            .next("see 'kraft status' for nodes that are down; then run 'kraft roll' again"))
+            .next("see 'kraft health'; then run 'kraft roll' again");
+        Err(with_causes(failure, &dir.dir, cluster))
     };
     if !whole::watch(&dir.dir, cluster, wait_until_ready(cluster, deadline)).await {
-        return stops("not all nodes run".to_owned());
+        return stops("not all nodes are ready".to_owned());
     }
     let client = dir.client()?;
     loop {

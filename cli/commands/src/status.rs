@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use kraft_admin::block_on;
-use kraft_local::cluster::{Cluster, LastExit, ask_report, has_report};
+use kraft_local::cluster::{Cluster, LastExit, ask_report, diagnose, has_report};
 use kraft_local::status::{ClusterStatus, Partitions};
 use kraft_local::target::{Dir, warn_of_remote_variable};
 use kraft_local::verify::{ClusterRef, verify};
@@ -24,7 +24,8 @@ use properties::Dialect;
 /// JSON: {cluster_id, bootstrap: [HOST:PORT], page, schema_registry, supervisor_pid, active_controller, partitions:
 /// {count, waiting: [TEXT], stuck: [TEXT]}, faults: [TEXT], nodes: [{id, roles: [ROLE], pid,
 /// state, network, uptime_ms, listeners: [LISTENER], restarts, last_exit: {at_ms, code, signal, log}}],
-/// verify}. 'state' is running, paused, down, restarting, or held (after 'kraft kill --stay-down');
+/// causes: [{kind, node, what, next}], verify}. 'causes' says why the cluster does not serve.
+/// 'state' is running, paused, down, restarting, or held (after 'kraft kill --stay-down');
 /// 'network' is null, or says what 'kraft cut' and 'slow' have done.
 /// With --verify, 'verify' is {high_watermark, invariants: [{about, invariant, checked, of, verdict,
 /// violations, more}], not_checked: [{why, what}]}; 'verdict' is holds, violated or
@@ -75,9 +76,10 @@ pub fn run(args: &StatusArgs) -> Result<(), Failure> {
             Ok(())
         })?;
     }
+    status.causes = diagnose(&args.dir.dir, &cluster)?;
     if args.diagnose {
         line(status_text(&status).trim_end())?;
-        return diagnose(&args.dir.dir, &cluster);
+        return print_evidence(&args.dir.dir, &cluster);
     }
     if args.verify || args.verify_checksums {
         let local = ClusterRef { dir: &args.dir.dir, cluster: &cluster };
@@ -91,7 +93,7 @@ pub fn run(args: &StatusArgs) -> Result<(), Failure> {
     }
 }
 
-fn diagnose(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
+fn print_evidence(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
     logs::print_ends(dir, cluster)?;
     if !has_report(dir) {
         return line("\nthe clients were not observed: the option 'report' finds their mistakes");
@@ -132,7 +134,9 @@ fn status_text(status: &ClusterStatus) -> String {
     let faults: String = status.faults.iter().map(|fault| format!("\n{fault}")).collect();
     let faults =
         if faults.is_empty() { faults } else { format!("{faults} ('kraft heal' ends it)\n") };
-    format!("{head}\n\n{table}{faults}{health}{verified}")
+    let causes = status.causes.text();
+    let causes = if causes.is_empty() { causes } else { format!("\n{causes}") };
+    format!("{head}\n\n{table}{faults}{health}{causes}{verified}")
 }
 
 /// The state of the cluster as a whole.

@@ -13,7 +13,7 @@ use kraft_admin::block_on;
 use kraft_local::cluster::{
     self, Background, Cluster, Ephemeral, NewCluster, NodeState, Notice, PortChanges, Ports,
     READY_LIMIT, Shape, SupervisorOptions, SupervisorState, create, input_closed, lock_directory,
-    wait_until_ready,
+    until_stuck, wait_until_ready, with_causes,
 };
 use kraft_local::configuration::configuration;
 pub use kraft_local::program::this_binary;
@@ -180,7 +180,8 @@ async fn runs_already(args: &UpArgs, dir: &Path, cluster: &Cluster) -> Result<()
         return Err(Failure::new(text).next(next));
     }
     if !whole::restore(dir, cluster).await? {
-        return Err(Failure::new(text).because("but it is not ready").next(next));
+        let failure = Failure::new(format!("{text}, but it is not ready")).next(next);
+        return Err(with_causes(failure, dir, cluster));
     }
     if args.new.report && !cluster::has_report(dir) {
         return Err(Failure::new(text)
@@ -192,6 +193,7 @@ async fn runs_already(args: &UpArgs, dir: &Path, cluster: &Cluster) -> Result<()
             "its nodes keep the settings with which they were started: 'kraft down' comes before --set",
         );
     }
+    whole::warn(dir, cluster);
     args.new.populate(dir, cluster).await?;
     args.output.first_line(&Started::of(dir, cluster), |started| {
         format!("{text}: bootstrap server {}", started.bootstrap.join(","))
@@ -282,15 +284,27 @@ async fn foreground(
     };
     let supervised = cluster::supervise(cluster, &options, pending(), &mut watcher);
     let shown = async {
-        if wait_until_ready(cluster, Instant::now() + READY_LIMIT).await {
+        let ready = wait_until_ready(cluster, Instant::now() + READY_LIMIT);
+        tokio::pin!(ready);
+        let warn = |what| {
+            let failure = Failure::new(what).next("see 'kraft status' and 'kraft logs'");
+            display.borrow_mut().warn(&with_causes(failure, &options.dir, cluster).to_string());
+        };
+        let is_ready = tokio::select! {
+            is_ready = &mut ready => is_ready,
+            () = until_stuck(&options.dir, cluster) => {
+                warn("not all nodes of the cluster start");
+                ready.await
+            }
+        };
+        if is_ready {
             cluster::await_new_ports(cluster, changes).await;
             cluster::raise_level(&options.dir, cluster).await;
+            display.borrow_mut().warn(&whole::warnings(&options.dir, cluster));
             args.new.populate(&options.dir, cluster).await?;
             display.borrow_mut().ready(ready_message(&options.dir, cluster, began, options.page));
         } else {
-            output::notice(
-                "the cluster is not ready after a minute: see 'kraft status' and 'kraft logs'",
-            );
+            warn("the cluster is not ready after a minute");
         }
         loop {
             tokio::time::sleep(REFRESH).await;
@@ -325,12 +339,15 @@ async fn detach(
     let ready = whole::watch(&options.dir, cluster, supervisor.ready(cluster)).await;
     ready.map_err(|failure| match supervisor.has_ended() {
         true => failure,
-        false => failure.next(
-            "it continues to start: see 'kraft status' and 'kraft logs', or end it with 'kraft down'",
-        ),
+        false => {
+            let advice = failure.advice().unwrap_or("see 'kraft status' and 'kraft logs'");
+            let advice = format!("{advice}\n        it continues to start, until 'kraft down'");
+            failure.next(advice)
+        }
     })?;
     cluster::await_new_ports(cluster, changes).await;
     cluster::raise_level(&options.dir, cluster).await;
+    whole::warn(&options.dir, cluster);
     if let Err(failure) = args.new.populate(&options.dir, cluster).await {
         // As without --detach: nobody expects a cluster from a command that has failed.
         output::notice(&match down::stop(&options.dir, false) {
@@ -376,6 +393,7 @@ async fn ephemeral(args: &UpArgs, began: Instant) -> Result<(), Failure> {
     let new =
         NewCluster { port: args.port.or(Some(0)), settings, ..args.new.wanted(DEFAULT_SHAPE) };
     let running = Ephemeral::start(&this_binary()?, new, false).await?;
+    whole::warn(&running.dir, &running.cluster);
     args.new.populate(&running.dir, &running.cluster).await?;
     let chaos = args.chaos.then(|| {
         report::start(&running.dir)?;

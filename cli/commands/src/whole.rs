@@ -4,7 +4,8 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use kraft_local::cluster::{
-    Cluster, NodeOrder, READY_LIMIT, Stat, SupervisorState, end_all, resume_all, wait_until_ready,
+    Cause, Cluster, NodeOrder, READY_LIMIT, Stat, SupervisorState, diagnose, end_all, resume_all,
+    wait_until_ready,
 };
 use kraft_local::status::ClusterStatus;
 use kraft_output::{Failure, notice};
@@ -44,15 +45,23 @@ pub(crate) async fn watch<T>(dir: &Path, cluster: &Cluster, work: impl Future<Ou
     }
 }
 
+/// A cluster can be ready, and still refuse producers or lack a controller.
+pub(crate) fn warn(dir: &Path, cluster: &Cluster) {
+    warnings(dir, cluster).lines().for_each(notice);
+}
+
+pub(crate) fn warnings(dir: &Path, cluster: &Cluster) -> String {
+    diagnose(dir, cluster)
+        .map_or_else(|failure| format!("warning: {}", failure.reason()), |found| found.warnings())
+}
+
 fn missing(dir: &Path, cluster: &Cluster) -> String {
-    let status = match ClusterStatus::of(dir, cluster) {
-        Ok(status) => status.nodes,
+    let causes = match diagnose(dir, cluster) {
+        Ok(diagnosis) => diagnosis.causes,
         Err(failure) => return failure.reason().to_owned(),
     };
-    let down = status.iter().filter(|node| node.state != "running");
-    let down: Vec<_> = down.map(|node| format!("node {} is {}", node.id, node.state)).collect();
-    match down.is_empty() {
+    match causes.is_empty() {
         true => "all nodes run, but they have not all found each other yet".to_owned(),
-        false => format!("{} ('kraft status' says why)", down.join(", ")),
+        false => Vec::from_iter(causes.iter().map(Cause::what)).join("\nwaiting: "),
     }
 }

@@ -1,6 +1,7 @@
 //! Nodes and clusters on this machine: their directories and their processes.
 //!
 //! * [`cluster`] creates and supervises a local cluster, [`status`] describes it, and [`verify`] checks its logs.
+//! * [`cluster::diagnose`] says why it does not serve.
 //! * [`chaos`] breaks such a cluster again and again.
 //! * [`target`] finds the cluster that a command means: a local one, or one with an address or a name.
 //! * [`configuration`], [`storage`], [`format`](mod@format), [`joining`] and [`container`] prepare a single node.

@@ -14,8 +14,8 @@ use kraft_output::Failure;
 use serde::Serialize;
 
 use crate::cluster::{
-    Cluster, LastExit, Node, NodeOrder, NodeState, ProcessId, Stat, SupervisorState, avoid_cuts,
-    faults_dir, network,
+    Cluster, Diagnosis, LastExit, Node, NodeOrder, NodeState, ProcessId, Stat, SupervisorState,
+    avoid_cuts, faults_dir, network,
 };
 use crate::verify::{Report, with_first_names};
 
@@ -40,6 +40,8 @@ pub struct ClusterStatus {
     /// The faults that `kraft cut` and similar commands have ordered, a text for each.
     pub faults: Vec<String>,
     pub nodes: Vec<NodeStatus>,
+    /// It is empty unless somebody has asked for it.
+    pub causes: Diagnosis,
     #[serde(skip_serializing_if = "Option::is_none", serialize_with = "with_first_names")]
     pub verify: Option<Report>,
     /// What could not be found out, each with its reason.
@@ -110,6 +112,7 @@ impl ClusterStatus {
             partitions: None,
             faults: orders.describe(),
             nodes: cluster.nodes.iter().map(node).collect(),
+            causes: Diagnosis::default(),
             verify: None,
             doubts,
             in_containers: cluster.in_containers,

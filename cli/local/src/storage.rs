@@ -41,7 +41,12 @@ pub fn format(
     };
     formatted
         .and_then(|_| name_cluster(dir, &identity.cluster_id))
-        .map_err(|error| failed().because(error))
+        .map_err(|error| failed().because(with_sources(&error)))
+}
+
+/// The error of the system, such as a full disk, is among the sources.
+fn with_sources(error: &StorageError) -> String {
+    kraft_storage::causes(error).fold(error.to_string(), |text, cause| format!("{text}: {cause}"))
 }
 
 /// `None` if `dir` is not formatted.
@@ -54,7 +59,10 @@ pub fn read(dir: &Path) -> Result<Option<Identity>, Failure> {
             directory_id: found.directory.to_string(),
         })),
         Err(StorageError::NotFormatted { .. }) => Ok(None),
-        Err(error) => Err(Failure::new(format!("cannot use '{}'", dir.display())).because(error)),
+        Err(error) => {
+            Err(Failure::new(format!("cannot use '{}'", dir.display()))
+                .because(with_sources(&error)))
+        }
     }
 }
 

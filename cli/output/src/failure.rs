@@ -72,6 +72,12 @@ impl Failure {
         report.why.as_ref().unwrap_or(&report.what)
     }
 
+    /// What [`Failure::because`] has added.
+    pub fn cause(&self) -> Option<&str> {
+        let Failure::Reported(report) = self else { return None };
+        report.why.as_deref()
+    }
+
     pub fn advice(&self) -> Option<&str> {
         let Failure::Reported(report) = self else { return None };
         report.next.as_deref()

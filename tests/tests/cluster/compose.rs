@@ -78,6 +78,7 @@ fn a_project_is_a_cluster_for_other_commands_and_keeps_its_volumes() {
 
     local.run(&["kill", "--leader", "orders/0", "--stay-down"]);
     assert_eq!(local.json(&["status"])["nodes"][0]["state"], "held");
+    assert_eq!(local.json(&["status"])["causes"][0]["next"], "start it with 'kraft restart 1'");
     assert!(local.failure(&["compose", "up", "-d", "kafka"]).1.contains("kraft restart 1"));
     local.run(&["restart", "1"]);
     local.run(&["kill", "--controller"]);

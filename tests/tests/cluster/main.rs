@@ -15,6 +15,7 @@ mod compose_verdicts;
 mod crash_test;
 mod crash_test_services;
 mod damage;
+mod diagnosis;
 mod differing_files;
 mod disks;
 mod docker_api;

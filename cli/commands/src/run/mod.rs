@@ -11,8 +11,8 @@ use std::time::Duration;
 use kraft_admin::block_on;
 use kraft_admin::fixture::Selection;
 use kraft_local::cluster::{
-    Cluster, Ephemeral, NewCluster, ProcessId, Shape, Signal, SupervisorState, heal,
-    proxy_exceptions,
+    Cluster, Ephemeral, NewCluster, ProcessId, Shape, Signal, diagnose, heal, proxy_exceptions,
+    with_causes,
 };
 use kraft_local::target::{BOOTSTRAP_VARIABLES, REMOTE_VARIABLES};
 use kraft_local::verify::{ClusterRef, verify};
@@ -110,6 +110,7 @@ pub fn run(args: &RunArgs) -> Result<(), Failure> {
 }
 
 async fn run_with(cluster: &Ephemeral, args: &RunArgs) -> Result<(), Failure> {
+    whole::warn(&cluster.dir, &cluster.cluster);
     args.new.populate(&cluster.dir, &cluster.cluster).await?;
     let bootstrap = cluster.cluster.bootstrap().join(",");
     let mut command = to_run(&args.command)?;
@@ -123,9 +124,8 @@ async fn run_with(cluster: &Ephemeral, args: &RunArgs) -> Result<(), Failure> {
         args.chaos.then(|| Chaos::start(&cluster.dir, &cluster.cluster, seed)).transpose()?;
     let ended = execute(command.envs(BOOTSTRAP_VARIABLES.map(|name| (name, &bootstrap)))).await;
     let (schedule, ended) = (chaos.map(Chaos::end), ended?);
-    if !ended.success() && !args.chaos {
-        let exits = SupervisorState::load(&cluster.dir).map(|state| state.exits());
-        exits.unwrap_or_default().iter().for_each(|exit| notice(exit));
+    if !ended.success() {
+        explain_failure(cluster, args.chaos);
     }
     let verified = if args.verify { judge(cluster).await } else { Ok(()) };
     let outcome = passed_on(ended).and(verified);
@@ -140,6 +140,21 @@ async fn run_with(cluster: &Ephemeral, args: &RunArgs) -> Result<(), Failure> {
         notice(&save(cluster, file).await.unwrap_or_else(|failure| failure.to_string()));
     }
     outcome
+}
+
+/// Says what is or was wrong with the cluster. The faults of the chaos have a list of their own.
+fn explain_failure(Ephemeral { dir, cluster, .. }: &Ephemeral, has_chaos: bool) {
+    let diagnosis = match diagnose(dir, &cluster.latest(dir)) {
+        Ok(diagnosis) => diagnosis,
+        Err(failure) => return notice(&failure.to_string()),
+    };
+    if !has_chaos {
+        diagnosis.past.iter().for_each(|event| notice(event));
+        // The cluster ends now, so these need no advice.
+        let faults = diagnosis.causes.iter().filter(|cause| cause.is_fault_of_test());
+        faults.for_each(|fault| notice(&fault.what()));
+    }
+    diagnosis.warn();
 }
 
 /// The first failure. The second one is printed.
@@ -255,7 +270,8 @@ async fn judge(cluster: &Ephemeral) -> Result<(), Failure> {
     let nodes = Cluster::load(&cluster.dir)?;
     // Logs of nodes that were just killed cannot be checked yet.
     if !whole::restore(&cluster.dir, &nodes).await? {
-        return Err(Failure::new("the cluster cannot be checked, because not all nodes run"));
+        let failure = Failure::new("the cluster cannot be checked, because not all nodes run");
+        return Err(with_causes(failure, &cluster.dir, &nodes));
     }
     let local = ClusterRef { dir: &cluster.dir, cluster: &nodes };
     let report = verify(local, Depth::Headers).await?;

@@ -228,6 +228,7 @@ impl ClusterDir {
             // In a container, the listeners for clients also serve the schema registry.
             registry: nodes.iter().find_map(|node| node.broker_port),
             flush_setting: None,
+            program: kraft_local::program::path().ok().filter(|path| path.to_str().is_some()),
             nodes: states,
         };
         state.save(&self.path)?;

@@ -12,6 +12,7 @@ use kraft_admin::ids::random_id;
 use kraft_output::{Context, Failure};
 use rustix::stdio::{dup2_stderr, dup2_stdout};
 
+use super::diagnosis::{Cause, diagnose, with_causes};
 use super::layout::Cluster;
 use super::readiness::{READY_LIMIT, wait_until_ready};
 use super::spawn::{Options, last_lines, last_words};
@@ -21,6 +22,8 @@ use super::state::SupervisorState;
 const POLL: Duration = Duration::from_millis(50);
 /// A node that was restarted so often will not start by itself.
 const ATTEMPTS: u32 = 3;
+/// How often a starting cluster is diagnosed. It is given up if it needs a person twice in a row.
+const DIAGNOSIS_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A supervisor that this process has started.
 #[derive(Debug)]
@@ -81,47 +84,41 @@ impl Background {
         pipe.as_fd().try_clone_to_owned()
     }
 
-    /// Waits until all nodes are ready, or until one of them has failed several times.
+    /// Waits until all nodes are ready, or until it is clear that they will not be.
     pub async fn ready(&mut self, cluster: &Cluster) -> Result<(), Failure> {
+        let dir = self.dir.clone();
         let ready = wait_until_ready(cluster, Instant::now() + READY_LIMIT);
-        tokio::pin!(ready);
+        let stuck = until_stuck(&dir, cluster);
+        tokio::pin!(ready, stuck);
         loop {
             tokio::select! {
-                ready = &mut ready => {
-                    return if ready { Ok(()) } else { Err(not_ready(&self.why_late(cluster))) };
+                is_ready = &mut ready => {
+                    return if is_ready { Ok(()) } else { Err(too_late(&dir, cluster)) };
                 }
-                () = tokio::time::sleep(POLL) => self.check()?,
+                () = &mut stuck => return Err(with_causes(not_ready(), &dir, cluster)),
+                () = tokio::time::sleep(POLL) => self.check(cluster)?,
             }
         }
     }
 
-    /// Only the nodes know for what they wait, so this quotes the last warning at the end of each log.
-    fn why_late(&self, cluster: &Cluster) -> String {
-        let mut why =
-            vec![format!("they run, but are not ready after {} s", READY_LIMIT.as_secs())];
-        for node in &cluster.nodes {
-            let lines = last_lines(&node.log(&self.dir));
-            let warning = lines.iter().rev().find_map(|line| line.split_once(" WARN "));
-            why.extend(warning.map(|(_time, text)| format!("node {} warns: {text}", node.id)));
-        }
-        why.join("\n")
-    }
-
-    /// Fails if the cluster will not become ready.
-    fn check(&mut self) -> Result<(), Failure> {
+    /// Fails if the supervisor has ended, or a node has failed several times.
+    fn check(&mut self, cluster: &Cluster) -> Result<(), Failure> {
         let ended = self.supervisor.try_wait();
         if let Some(status) = ended.doing(|| "cannot watch the supervisor".to_owned())? {
             let last = last_words(&log(&self.dir)).join("\n");
-            return Err(
-                Failure::new(format!("the supervisor ended at once ({status})")).because(last)
-            );
+            let failure = Failure::new(format!("the supervisor ended at once ({status})"));
+            return Err(with_causes(failure.because(last), &self.dir, cluster));
         }
         let state = SupervisorState::load_supervisor(&self.dir)?;
         // Until the supervisor has written it, the state is that of the last one.
         let is_current =
             state.supervisor.is_some_and(|it| u32::try_from(it.pid) == Ok(self.supervisor.id()));
         if is_current && state.nodes.iter().any(|node| node.restarts >= ATTEMPTS) {
-            return Err(not_ready(&state.exits().join("; ")));
+            let diagnosis = diagnose(&self.dir, cluster)?;
+            return Err(match diagnosis.causes.is_empty() {
+                true => not_ready().because(diagnosis.past.join("; ")),
+                false => diagnosis.explain(not_ready()),
+            });
         }
         Ok(())
     }
@@ -132,13 +129,9 @@ impl Background {
     }
 
     /// Whether a node has found its port in use.
-    pub fn lacks_a_port(&self) -> bool {
-        let in_use = io::Error::from_raw_os_error(rustix::io::Errno::ADDRINUSE.raw_os_error());
-        let reason = in_use.to_string();
-        let reason = reason.split(" (").next().unwrap_or_default();
-        let state = SupervisorState::load(&self.dir).unwrap_or_default();
-        let exits = state.nodes.iter().filter_map(|node| node.last_exit.as_ref());
-        exits.flat_map(|exit| &exit.log).any(|line| line.contains(reason))
+    pub fn lacks_a_port(&self, cluster: &Cluster) -> bool {
+        let causes = diagnose(&self.dir, cluster).unwrap_or_default().causes;
+        causes.iter().any(Cause::is_lack_of_port)
     }
 
     /// Closes the pipe to an ephemeral supervisor, and waits until it has ended the cluster.
@@ -186,8 +179,26 @@ fn open_log(dir: &Path) -> io::Result<File> {
     OpenOptions::new().create(true).append(true).open(log(dir))
 }
 
-fn not_ready(why: &str) -> Failure {
-    Failure::new("not all nodes of the cluster start").because(why)
+/// Returns when the cluster cannot become ready without a person.
+pub async fn until_stuck(dir: &Path, cluster: &Cluster) {
+    let mut was_stuck = false;
+    loop {
+        tokio::time::sleep(DIAGNOSIS_INTERVAL).await;
+        let is_stuck = diagnose(dir, cluster).is_ok_and(|diagnosis| diagnosis.needs_a_person);
+        if was_stuck && is_stuck {
+            return;
+        }
+        was_stuck = is_stuck;
+    }
+}
+
+fn not_ready() -> Failure {
+    Failure::new("not all nodes of the cluster start")
+}
+
+fn too_late(dir: &Path, cluster: &Cluster) -> Failure {
+    let why = format!("they are not ready after {} s", READY_LIMIT.as_secs());
+    with_causes(not_ready().because(why), dir, cluster)
 }
 
 fn log(dir: &Path) -> PathBuf {

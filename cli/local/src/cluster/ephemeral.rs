@@ -61,7 +61,9 @@ impl Ephemeral {
             match supervisor.ready(&cluster).await {
                 Ok(()) => return Ok(Ephemeral { dir, cluster, supervisor, keep, _ports: ports }),
                 // Another program has taken a port in between.
-                Err(_) if attempt < ATTEMPTS && supervisor.lacks_a_port() => supervisor.end()?,
+                Err(_) if attempt < ATTEMPTS && supervisor.lacks_a_port(&cluster) => {
+                    supervisor.end()?
+                }
                 Err(failure) => return supervisor.end().and(Err(failure)),
             }
         }

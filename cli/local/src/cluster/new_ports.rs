@@ -13,10 +13,11 @@ use kraft_client::{Client, ClientOptions};
 use kraft_output::{Context, Failure, notice};
 
 use super::create::lock_directory;
+use super::diagnosis::{Cause, diagnose};
 use super::files::is_supervised;
 use super::layout::{Cluster, Node};
 use super::place::{Replacement, files_of_clients};
-use super::ports::{Ports, controller_base, why_not_free};
+use super::ports::{Ports, controller_base};
 use super::readiness::READY_LIMIT;
 
 /// The keys of nodes and clients that have the cluster's ports.
@@ -39,22 +40,15 @@ fn cannot_start(dir: &Path) -> Failure {
 
 /// Refuses to start a cluster of which a port is in use.
 pub fn check_ports(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
-    let is_taken = |port: &u16| !Ports::default().is_free(*port);
-    let Some(port) = cluster.nodes.iter().flat_map(Node::ports).find(is_taken) else {
-        return Ok(());
-    };
+    let mut diagnosis =
+        diagnose(dir, cluster)?.only(|cause| matches!(cause, Cause::PortTaken { .. }));
     // Another command may have started this cluster a moment ago.
-    if is_supervised(dir)? {
+    if diagnosis.causes.is_empty() || is_supervised(dir)? {
         return Ok(());
     }
-    Err(cannot_start(dir).because(why_not_free(port)).next(
-        "stop that process, or move the cluster with its data: '--port 0' replaces the ports that are in use",
-    ))
-}
-
-/// Why a node that does not run could not listen.
-pub fn taken_port(node: &Node) -> Option<String> {
-    node.ports().find(|port| !Ports::default().is_free(*port)).map(why_not_free)
+    // The other ports usually have the same owner.
+    diagnosis.causes.truncate(1);
+    Err(diagnosis.explain(cannot_start(dir)))
 }
 
 /// Lets the first broker of a stopped cluster listen at `first`, unless that is 0, and replaces the other ports that

@@ -13,6 +13,9 @@ use super::{place, secure};
 use crate::configuration::configuration;
 use crate::storage;
 
+/// `log.min.free.bytes` of a local cluster. A laptop or a CI runner may have less free space than
+/// the gibibyte that a server keeps for compacting a whole segment.
+pub const DISK_RESERVE_BYTES: u64 = 16 << 20;
 pub(super) const RACK: &str = "broker.rack";
 const CONTROLLERS: &str = "controller.quorum.bootstrap.servers";
 /// No two nodes can have the same values.
@@ -82,6 +85,7 @@ fn generated(dir: &Path, cluster: &Cluster, node: &Node) -> Keys {
     .into();
     if node.broker_port.is_some() {
         keys.push(("inter.broker.listener.name".to_owned(), protocol.to_owned()));
+        keys.push(("log.min.free.bytes".to_owned(), DISK_RESERVE_BYTES.to_string()));
         // The brokers share the cores. With more threads than cores, each request takes more processor time.
         let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
         keys.push(("num.io.threads".to_owned(), cores.div_ceil(brokers.max(1)).to_string()));

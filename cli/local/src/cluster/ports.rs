@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use kraft_output::Failure;
 
-use super::port_owner::port_owner;
+use super::port_owner::TakenPort;
 
 pub const DEFAULT_BROKER: u16 = 9_092;
 /// The distance between the ports of brokers and controllers.
@@ -137,19 +137,19 @@ pub(super) fn await_release(port: u16) {
     }
 }
 
+/// The first of these ports that is not free.
+pub(super) fn taken_port(mut ports: impl Iterator<Item = u16>) -> Option<TakenPort> {
+    ports.find(|port| !Ports::default().is_free(*port)).map(TakenPort::examine)
+}
+
 pub fn why_not_free(port: u16) -> String {
-    if let Err(error) = TcpListener::bind((Ipv4Addr::LOCALHOST, port))
-        && error.kind() != ErrorKind::AddrInUse
-    {
-        return format!("port {port} cannot be used: {error}");
-    }
-    let owner = port_owner(port).unwrap_or_else(|| "another process".to_owned());
-    format!("port {port} is in use by {owner}")
+    TakenPort::examine(port).to_string()
 }
 
 fn in_use(port: u16) -> Failure {
-    Failure::new(why_not_free(port))
-        .next("stop that process, choose another --port, or omit --port for a free one")
+    let taken = TakenPort::examine(port);
+    Failure::new(taken.to_string())
+        .next(format!("{}, choose another --port, or omit --port for a free one", taken.remedy()))
 }
 
 #[cfg(test)]

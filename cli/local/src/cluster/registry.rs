@@ -13,7 +13,8 @@ use kraft_admin::registry::Registry;
 use kraft_output::{Context, Failure};
 
 use super::layout::{Cluster, Node};
-use super::ports::{Ports, why_not_free};
+use super::port_owner::TakenPort;
+use super::ports::Ports;
 use super::state::SupervisorState;
 use super::{logins, secure};
 
@@ -36,9 +37,12 @@ pub fn registry_port(
     match (wanted == 0 || ports.is_free(wanted), given) {
         (true, _) => Ok(wanted),
         (false, None) => Ok(0),
-        (false, Some(_)) => Err(Failure::new("cannot serve the schema registry")
-            .because(why_not_free(wanted))
-            .next("stop that process, or choose another --schema-registry-port")),
+        (false, Some(_)) => {
+            let taken = TakenPort::examine(wanted);
+            Err(Failure::new("cannot serve the schema registry")
+                .because(&taken)
+                .next(format!("{}, or choose another --schema-registry-port", taken.remedy())))
+        }
     }
 }
 

@@ -14,6 +14,7 @@ use kraft_client::{Client, ClientOptions};
 use kraft_output::{Context, Failure};
 
 use super::create::lock_directory;
+use super::diagnosis::with_causes;
 use super::faults::electable;
 use super::layout::{Cluster, Node};
 use super::node_files::{inherited, make_node, name_controllers};
@@ -236,12 +237,15 @@ async fn await_listed(dir: &Path, cluster: &Cluster, node: &Node) -> Result<(), 
             {
                 break;
             }
-            let exit =
-                SupervisorState::load(dir)?.node(node.id).and_then(|it| it.last_exit.clone());
-            if exit.is_some() || began.elapsed() > READY_LIMIT {
-                let why = exit
-                    .map_or_else(|| "no controller has accepted it".to_owned(), |it| it.describe());
-                return Err(Failure::new(format!("node {} does not join", node.id)).because(why));
+            let state = SupervisorState::load(dir)?;
+            let has_ended = state.node(node.id).is_some_and(|state| state.last_exit.is_some());
+            if has_ended || began.elapsed() > READY_LIMIT {
+                let failure = Failure::new(format!("node {} does not join", node.id));
+                let why = match has_ended {
+                    true => "it has ended".to_owned(),
+                    false => format!("it does not serve after {} s", READY_LIMIT.as_secs()),
+                };
+                return Err(with_causes(failure.because(why), dir, cluster));
             }
             tokio::time::sleep(POLL).await;
         }

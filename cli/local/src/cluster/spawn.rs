@@ -99,17 +99,22 @@ pub(super) fn last_words(path: &Path) -> Vec<String> {
     lines
 }
 
-/// The last lines of a node's log.
-pub(super) fn last_lines(path: &Path) -> Vec<String> {
-    let tail = (|| {
+/// The end of a log. It is empty if the file cannot be read.
+pub(super) fn tail(path: &Path, most_bytes: u64) -> String {
+    let read = || {
         let mut file = File::open(path)?;
         let length = file.metadata()?.len();
-        file.seek(SeekFrom::Start(length.saturating_sub(TAIL_BYTES)))?;
+        file.seek(SeekFrom::Start(length.saturating_sub(most_bytes)))?;
         let mut bytes = Vec::new();
-        file.take(TAIL_BYTES).read_to_end(&mut bytes)?;
+        file.take(most_bytes).read_to_end(&mut bytes)?;
         std::io::Result::Ok(String::from_utf8_lossy(&bytes).into_owned())
-    })()
-    .unwrap_or_default();
+    };
+    read().unwrap_or_default()
+}
+
+/// The last lines of a node's log.
+pub(super) fn last_lines(path: &Path) -> Vec<String> {
+    let tail = tail(path, TAIL_BYTES);
     let lines: Vec<_> = tail.lines().filter(|line| !line.trim().is_empty()).collect();
     let first = lines.len().saturating_sub(LAST_LINES);
     lines[first..].iter().map(|line| (*line).to_owned()).collect()

@@ -1,7 +1,7 @@
 //! `supervisor.json`: the running processes, written by the supervisor at every change; and the orders that
 //! other commands leave for it in a node's directory.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use kraft_formats::moment::now_ms;
 use kraft_output::{Context, Failure};
@@ -29,6 +29,9 @@ pub struct SupervisorState {
     /// `log.flush=VALUE`, if this run has another value than the nodes' files may have. It decides what a power failure loses.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub flush_setting: Option<String>,
+    /// The file from which it starts the nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub program: Option<PathBuf>,
     pub nodes: Vec<NodeState>,
 }
 
@@ -36,7 +39,7 @@ pub struct SupervisorState {
 pub struct NodeState {
     pub id: i32,
     pub process: Option<ProcessId>,
-    /// Milliseconds since the Unix epoch.
+    /// Milliseconds since the Unix epoch. No line that the process has logged is older.
     pub started_ms: Option<u64>,
     /// How often it was restarted.
     pub restarts: u32,
@@ -86,6 +89,7 @@ impl SupervisorState {
             page: None,
             registry: None,
             flush_setting: None,
+            program: None,
             nodes: cluster.nodes.iter().map(NodeState::new).collect(),
         }
     }
@@ -118,14 +122,6 @@ impl SupervisorState {
     pub fn has_just_lost_a_node(&self) -> bool {
         let last = self.nodes.iter().filter_map(|node| Some(node.last_exit.as_ref()?.at_ms)).max();
         last.is_some_and(|at_ms| now_ms() < at_ms + NOTICED_MS)
-    }
-
-    /// How each node ended that is down or was restarted.
-    pub fn exits(&self) -> Vec<String> {
-        let exit = |node: &NodeState| {
-            Some(format!("node {}: {}", node.id, node.last_exit.as_ref()?.describe()))
-        };
-        self.nodes.iter().filter_map(exit).collect()
     }
 
     pub fn node(&self, id: i32) -> Option<&NodeState> {

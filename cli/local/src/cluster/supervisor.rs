@@ -111,6 +111,8 @@ pub async fn supervise(
     let (registry, port) = super::registry::bind(cluster, options.registry)?;
     (state.page, state.registry) = (options.page, Some(port));
     state.flush_setting = options.setting_of("log.flush");
+    // JSON has no form for other paths.
+    state.program = options.program.to_str().map(Into::into);
     let mut writer = StateWriter::new(&options.dir);
     // Without this file no command could find the supervisor, or stop it.
     writer.save(&state)?;
@@ -212,11 +214,12 @@ impl Supervisor<'_> {
 
     fn start(&mut self, index: usize) -> Result<(), Failure> {
         let node = &self.cluster.nodes[index];
+        let started_ms = Some(now_ms());
         let child = spawn(self.options, node, &self.registry)?;
         let process = ProcessId::of(child.id());
         let state = &mut self.state.nodes[index];
         state.process = Some(process);
-        state.started_ms = Some(now_ms());
+        state.started_ms = started_ms;
         state.back_off_ms = None;
         self.processes[index] = Some(Running { child, since: Instant::now() });
         (self.watcher)(&self.state, Notice::Started { id: node.id, pid: process.pid });
