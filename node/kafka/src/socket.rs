@@ -13,9 +13,9 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 /// The bytes of a file that are copied at once. TLS buffers no more.
 const COPIED: usize = 64 * 1024;
 
-/// An encrypted connection that has more to do waits here. Between two of them all other tasks of the
-/// thread run, so a request waits for one turn, and not for one of each connection. The permit ends
-/// before the work, which may wait for the client.
+/// An encrypted connection that has more to do waits here. Between two of them all other tasks of
+/// the thread run, so a request waits for one turn, and not for one of each connection. The permit
+/// ends before the work, which may wait for the client.
 pub(crate) async fn next_turn() {
     thread_local!(static TURNS: OneAtATime = OneAtATime::default());
     TURNS.with(OneAtATime::clone).acquire().await.yield_and_release().await;

@@ -1,4 +1,4 @@
-//! When a local cluster does not serve, `run`, `up`, `health`, `status` and `restart` name the cause.
+//! `run`, `up`, `health`, `status` and `restart` say why a local cluster does not serve.
 
 use std::fs::{self, File};
 use std::path::Path;

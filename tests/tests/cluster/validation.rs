@@ -1,4 +1,4 @@
-//! A topic that validates follows the registry on every broker, and names the records that it refuses.
+//! A topic that validates follows the registry on every broker, and names the invalid records.
 
 use kraft_tests::local::Local;
 use kraft_tests::producer::{Producer, batch};

@@ -1,8 +1,8 @@
 //! A user with permissions for one topic attacks a cluster of `kraft up --secure`, while another user writes
 //! to another topic on the same broker.
 //!
-//! The test counts the other user's records. Their latency is judged only with `KRAFT_TEST_LATENCY=1`,
-//! which is for a release build.
+//! The test counts the other user's records. Their latency is judged only with
+//! `KRAFT_TEST_LATENCY=1`, which is for a release build.
 
 use std::fs;
 use std::net::SocketAddr;

@@ -1,8 +1,8 @@
 //! The schemas that a broker has fetched from the registry, to validate records with.
 //!
-//! A permanent deletion frees an id, and an import can give it to another schema. So an entry counts
-//! only at the registry's [`Revision`] at which it was fetched. The workers need not forget anything,
-//! because they know a schema by the digest of its texts.
+//! A permanent deletion frees an id, and an import can give it to another schema. So an entry
+//! counts only at the registry's [`Revision`] at which it was fetched. The workers need not forget
+//! anything, because they know a schema by the digest of its texts.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -28,7 +28,7 @@ pub(super) struct Schemas {
 /// Why a batch is validated.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Purpose {
-    /// Its producer waits. One misfit refuses the batch, so others are looked for only in that turn.
+    /// Its producer waits. One misfit refuses the batch, so the search ends with that turn.
     Enforce,
     /// It is only observed for `kraft report`, which wants all misfits.
     Observe,

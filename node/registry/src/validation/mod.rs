@@ -2,7 +2,8 @@
 //!
 //! The [`Validator`] collects the schema ids in the `batch`, takes each schema from its `cache` or from
 //! the registry, and lets a `judge` send the payloads to a worker. A key or a value that names no
-//! registered schema, or does not fit it, is a [`Misfit`]. The `lease` says when the cache is out of date.
+//! registered schema, or does not fit it, is a [`Misfit`]. The `lease` says when the cache is
+//! out of date.
 //!
 //! The Produce API calls this before it appends to a topic with `confluent.key.schema.validation` or
 //! `confluent.value.schema.validation`, and refuses a batch that has a misfit with `INVALID_RECORD`. The
