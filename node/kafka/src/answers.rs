@@ -134,7 +134,8 @@ impl<'a, S: AsyncWrite + Unpin> Answers<'a, S> {
         loop {
             tokio::select! {
                 biased;
-                () = &mut turn => return,
+                // In this loop a yield would end as soon as a handler goes on.
+                permit = &mut turn => return permit.yield_and_release().await,
                 () = self.handlers.go_on() => {}
             }
         }

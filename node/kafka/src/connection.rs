@@ -118,7 +118,7 @@ impl<R: AsyncRead + Unpin> Requests<R> {
             let unanswered = limits::REQUESTS_IN_FLIGHT - self.slots.available_permits();
             requests_of_turn = unanswered.min(requests_of_turn + 1);
             if self.takes_turns && requests_of_turn >= limits::ENCRYPTED_TURN_REQUESTS {
-                next_turn().await;
+                next_turn().await.yield_and_release().await;
                 requests_of_turn = 0;
             }
             let slot = Arc::clone(&self.slots).acquire_owned();

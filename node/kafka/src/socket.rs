@@ -5,7 +5,7 @@ use std::io::{self, IoSlice};
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
-use kraft_base::limits::one_at_a_time::OneAtATime;
+use kraft_base::limits::one_at_a_time::{OneAtATime, Permit};
 use kraft_storage::FileRange;
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -13,12 +13,12 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 /// The bytes of a file that are copied at once. TLS buffers no more.
 const COPIED: usize = 64 * 1024;
 
-/// An encrypted connection that has more to do waits here. Between two of them all other tasks of
-/// the thread run, so a request waits for one turn, and not for one of each connection. The permit
-/// ends before the work, which may wait for the client.
-pub(crate) async fn next_turn() {
+/// An encrypted connection that has more to do waits for this permit, and yields with it. Between
+/// two of them all other tasks of the thread run, so a request waits for one turn, and not for one
+/// of each connection. The permit must end before the work, which may wait for the client.
+pub(crate) async fn next_turn() -> Permit {
     thread_local!(static TURNS: OneAtATime = OneAtATime::default());
-    TURNS.with(OneAtATime::clone).acquire().await.yield_and_release().await;
+    TURNS.with(OneAtATime::clone).acquire().await
 }
 
 /// A part of a response with ranges of files.

@@ -5,7 +5,7 @@ use std::task::{Context, Poll};
 
 use bytes::BytesMut;
 use tokio::sync::Semaphore;
-use tokio::task::{LocalSet, spawn_local, yield_now};
+use tokio::task::{LocalSet, yield_now};
 
 use super::*;
 
@@ -61,13 +61,13 @@ async fn bytes_between_steps(is_encrypted: bool) -> Vec<usize> {
         }
         steps
     };
-    tasks.run_until(async { spawn_local(other_task).await }).await.expect("it does not panic")
+    tasks.run_until(tasks.spawn_local(other_task)).await.expect("it does not panic")
 }
 
 #[tokio::test]
 async fn connections_that_encrypt_take_turns_with_the_other_tasks() {
     let steps = bytes_between_steps(true).await;
-    assert_eq!(steps[0], CONNECTIONS * ENCRYPTED_TURN, "the first turn of each needs no permit");
+    assert_eq!(steps[0], CONNECTIONS * ENCRYPTED_TURN, "first turns need no permit: {steps:?}");
     assert!(steps[1..].iter().all(|bytes| *bytes <= 2 * ENCRYPTED_TURN), "{steps:?}");
 }
 
