@@ -5,7 +5,7 @@ use std::os::unix::net::UnixStream;
 use std::path::Path;
 
 use kraft_config::{FlushPolicy, NodeConfig};
-use kraft_local::cluster::ProcessId;
+use kraft_local::cluster::{DISK_RESERVE_BYTES, ProcessId};
 use kraft_model::NodeId;
 use kraft_model::access::Principal;
 use kraft_model::metadata::{Endpoint, SecurityProtocol};
@@ -32,6 +32,7 @@ pub fn enlist(config: &mut NodeConfig) -> Result<Option<UnixStream>, Failure> {
     let unusable = || "cannot use the container's directory".to_owned();
     note_process(container).doing(unusable)?;
     advertise_offered_ports(container, config).doing(unusable)?;
+    config.min_free_bytes.get_or_insert(DISK_RESERVE_BYTES);
     needs_of(config).note(container).doing(unusable)?;
     for closure in &config.closed_logins {
         // `kraft compose up` shows the lines that begin so.
