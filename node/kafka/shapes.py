@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
 """Writes node/kafka/src/shapes.rs: the shape of every request that a broker of Apache Kafka serves. And writes
-node/messages/src/generated.rs: the messages of which Kafka has newer versions than the crate proto-kafka. And
+node/messages/src/generated.rs: the messages of which the crate proto-kafka lacks new or old versions. And
 node/kafka/src/call/local/schemas.txt: the fields of all requests and responses, for `kraft watch`.
 
     node/kafka/shapes.py [JAR]
 
 The message definitions lie in the jar of Kafka's clients, org.apache.kafka:kafka-clients; without JAR, Maven fetches
 the one below. Run this again for a newer Kafka; a new API needs it only if that Kafka has it and this one has not.
+The fields that only the versions before Kafka 4 have are in REMOVED_FIELDS.
 """
 
 import json
@@ -32,10 +33,22 @@ SCHEMAS_HEAD = """\
 """
 NEWER = ["ListOffsets", "OffsetCommit", "OffsetFetch", "WriteTxnMarkers", "DescribeLogDirs", "AddRaftVoter", "ShareFetch",
          "ShareAcknowledge", "DescribeShareGroupOffsets", "StreamsGroupHeartbeat", "StreamsGroupDescribe"]
-# They get a tagged field of kraft's own.
-EXTENDED = ["DescribeShareGroupOffsetsResponsePartition", "DescribeLogDirsRequest", "DescribeLogDirsResponse"]
+# proto-kafka refuses the versions of these that KIP-896 has removed.
+OLDER = ["CreateTopics", "DeleteTopics", "OffsetForLeaderEpoch", "DescribeAcls", "CreateAcls", "DeleteAcls", "DescribeConfigs",
+         "AlterReplicaLogDirs", "CreateDelegationToken", "RenewDelegationToken", "ExpireDelegationToken", "DescribeDelegationToken"]
+# Kafka 4 has removed these fields with their versions. The key is the struct and the field before.
+REMOVED_FIELDS = {
+    ("ListOffsetsPartition", "Timestamp"): {"name": "MaxNumOffsets", "type": "int32", "versions": "0", "default": "1"},
+    ("ListOffsetsPartitionResponse", "ErrorCode"): {"name": "OldStyleOffsets", "type": "[]int64", "versions": "0"},
+    ("OffsetCommitRequestPartition", "CommittedLeaderEpoch"):
+        {"name": "CommitTimestamp", "type": "int64", "versions": "1", "default": "-1"},
+    ("DescribeConfigsResourceResult", "ReadOnly"): {"name": "IsDefault", "type": "bool", "versions": "0"},
+}
+# They have one tagged field, which the API encodes itself. That of CreatableTopicResult is Kafka's, the others are kraft's own.
+EXTENDED = ["DescribeShareGroupOffsetsResponsePartition", "DescribeLogDirsRequest", "DescribeLogDirsResponse",
+            "CreatableTopicResult"]
 TYPES = {"bool": "bool", "int8": "i8", "int16": "i16", "uint16": "u16", "int32": "i32", "int64": "i64", "uuid": "Uuid",
-         "string": "StrBytes", "records": "Bytes"}
+         "string": "StrBytes", "bytes": "Bytes", "records": "Bytes"}
 ENTITIES = {"brokerId": "BrokerId", "groupId": "GroupId", "producerId": "ProducerId", "topicName": "TopicName"}
 MESSAGES_HEAD = """\
 //! Made by node/kafka/shapes.py from the message definitions of Apache Kafka {version}. Do not edit.
@@ -114,7 +127,15 @@ def row(fields, structs):
 def definition(files, name):
     """JSON with comments, on lines of their own or behind a value."""
     text = re.sub(r"^\s*//.*$", "", files.read(name).decode(), flags=re.M)
-    return json.loads(re.sub(r'("\s*[,}\]]?|[,{}\[\]])\s*//.*$', r"\1", text, flags=re.M))
+    return json.loads(re.sub(r'("\s*[,}\]]?|[,{}\[\]])\s*//.*$', r"\1", text, flags=re.M), object_hook=with_removed_fields)
+
+
+def with_removed_fields(struct):
+    name = struct.get("type", "").removeprefix("[]")
+    for at, field in reversed(list(enumerate(struct.get("fields", [])))):
+        if removed := REMOVED_FIELDS.get((name, field["name"])):
+            struct["fields"].insert(at + 1, removed)
+    return struct
 
 
 def member(field):
@@ -133,7 +154,8 @@ def member(field):
 
 
 def structures(name, fields):
-    yield f"structure!({name}{' + extension' if name in EXTENDED else ''} {{\n{''.join(map(member, fields))}}});\n"
+    members = [member(field) for field in fields if not (name in EXTENDED and "tag" in field)]
+    yield f"structure!({name}{' + extension' if name in EXTENDED else ''} {{\n{''.join(members)}}});\n"
     for field in fields:
         if "fields" in field:
             yield from structures(field["type"].removeprefix("[]"), field["fields"])
@@ -150,7 +172,7 @@ def message_structures(message):
 
 def messages(jar):
     with zipfile.ZipFile(jar) as files:
-        for api in NEWER:
+        for api in NEWER + OLDER:
             request, response = (definition(files, f"common/message/{api}{it}.json") for it in ["Request", "Response"])
             (first, last), (flexible, _) = versions(request["validVersions"]), versions(request["flexibleVersions"])
             yield f"\napi!({request['apiKey']}, {api}Request, {api}Response, {first}..={last}, {flexible});\n"

@@ -1,7 +1,9 @@
 //! The effective value of a configuration key and its source, in this order: the topic's own
 //! configuration, this broker's, all brokers', the configuration file, the default.
 
-use kraft_model::metadata::config::{Change, NodeKey, TopicKey, node_key, topic_key};
+use kraft_model::metadata::config::{
+    Change, NodeKey, TopicKey, node_key, removed_topic_key, topic_key,
+};
 use kraft_model::metadata::{Configs, Image, ResourceKind};
 
 use crate::NodeConfig;
@@ -96,7 +98,8 @@ impl Effective<'_> {
 
     /// The effective value of a topic's key. It is empty if the key does not exist.
     pub fn topic_value(&self, topic: &str, key: &str) -> String {
-        let first = topic_key(key).and_then(|key| self.topic(topic, key).into_iter().next());
+        let key = topic_key(key).or_else(|| removed_topic_key(key));
+        let first = key.and_then(|key| self.topic(topic, key).into_iter().next());
         first.and_then(|setting| setting.value).unwrap_or_default().trim().to_owned()
     }
 }

@@ -133,6 +133,8 @@ pub struct NodeConfig {
     pub min_free_bytes: Option<u64>,
     pub auto_create_topics: bool,
     pub delete_topics: bool,
+    /// `legacy.clients.enable`
+    pub legacy_clients: bool,
     pub num_partitions: i32,
     pub default_replication_factor: i16,
     pub retention_check_interval: Duration,

@@ -7,7 +7,7 @@ use std::time::Duration;
 use kraft_base::limits::{CLIENT_FRAME, TIME_SLICE};
 use kraft_base::trace::TraceConfig;
 use kraft_model::NodeId;
-use kraft_model::metadata::config::{TOPIC_KEYS, TopicKey};
+use kraft_model::metadata::config::{LEGACY_CLIENTS, TOPIC_KEYS, TopicKey};
 use kraft_model::quota::{Window, Windows};
 use kraft_platform::stand_in::StandIn;
 
@@ -159,6 +159,7 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
         min_free_bytes: reader.text("log.min.free.bytes").and_then(|bytes| bytes.parse().ok()),
         auto_create_topics: reader.flag("auto.create.topics.enable"),
         delete_topics: reader.flag("delete.topic.enable"),
+        legacy_clients: reader.flag(LEGACY_CLIENTS),
         auto_leader_rebalance: reader.flag("auto.leader.rebalance.enable"),
         leader_imbalance_check_interval: Duration::from_secs(
             reader.number("leader.imbalance.check.interval.seconds").unsigned_abs(),

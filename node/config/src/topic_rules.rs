@@ -1,7 +1,8 @@
 //! What the configuration of a topic requires of produced batches.
 
 use kraft_model::metadata::config::{
-    INTERNAL_SEGMENT_BYTES, KEY_VALIDATION, MIRROR_SOURCE, VALUE_VALIDATION, parse_bool,
+    INTERNAL_SEGMENT_BYTES, KEY_VALIDATION, MIRROR_SOURCE, TIMESTAMP_DIFFERENCE, VALUE_VALIDATION,
+    parse_bool, topic_key,
 };
 use kraft_records::{Codec, Compression};
 
@@ -34,6 +35,12 @@ impl TopicRules {
             Codec::Zstd => zstd,
             _ => None,
         };
+        let difference_ms = number(TIMESTAMP_DIFFERENCE.name);
+        let distance_ms = |name| {
+            let is_default = topic_key(name).is_some_and(|key| key.default == text(name));
+            let is_open = is_default || number(name) == i64::MAX;
+            if is_open && difference_ms < i64::MAX { difference_ms } else { number(name) }
+        };
         TopicRules {
             max_bytes: number("max.message.bytes"),
             segment_bytes: text(INTERNAL_SEGMENT_BYTES.name)
@@ -44,8 +51,8 @@ impl TopicRules {
                 .map(|key| parse_bool(&text(key.name)) == Some(true)),
             is_compacted: text("cleanup.policy").contains("compact"),
             has_append_time: text("message.timestamp.type") == "LogAppendTime",
-            before_max_ms: number("message.timestamp.before.max.ms"),
-            after_max_ms: number("message.timestamp.after.max.ms"),
+            before_max_ms: distance_ms("message.timestamp.before.max.ms"),
+            after_max_ms: distance_ms("message.timestamp.after.max.ms"),
             compression: match text("compression.type").as_str() {
                 "producer" => None,
                 "uncompressed" => Some(Codec::None.into()),

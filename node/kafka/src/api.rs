@@ -24,6 +24,9 @@ pub trait Api: Throttled + 'static {
     const SERVED: Versions;
     /// The first version that ApiVersions lists.
     const ADVERTISED_FROM: i16 = *Self::SERVED.start();
+    /// The first version with `legacy.clients.enable`, which restores those that Kafka 4 has
+    /// removed (KIP-896).
+    const LEGACY_FROM: i16 = *Self::SERVED.start();
     /// Whether requests wait for the active controller. Large ones do so one after the other.
     const FOR_CONTROLLER: bool = false;
 

@@ -132,9 +132,10 @@ impl<R: AsyncRead + Unpin> Requests<R> {
                 self.context.receive(input)?;
             }
             self.context.select_quotas(request::client_id(&bytes));
-            let request = throttle.timed(|| ClientRequest::read(&bytes)).inspect_err(|error| {
+            let read = || ClientRequest::read_with(&bytes, self.context.serves_legacy_clients());
+            let request = throttle.timed(read).inspect_err(|error| {
                 if let RequestError::Version { api, .. } = error {
-                    self.context.observe_refused_version(api, error);
+                    self.context.observe_refused_version(request::client_id(&bytes), api, error);
                 }
             })?;
             if request.is_produce() {

@@ -126,8 +126,9 @@ impl<P: Fn(PeerStream, SocketAddr) + 'static> Listener<P> {
         };
         let session = match self.logins.clone() {
             Some(logins) => {
+                let config = backend.config();
                 Session::new(logins, name.clone(), address.ip(), backend.audit().clone())
-                    .allowing_repeated_nonce(backend.config().redpanda.is_some())
+                    .allowing_repeated_nonce(config.legacy_clients || config.redpanda.is_some())
             }
             None => Session::default(),
         };

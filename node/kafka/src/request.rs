@@ -5,8 +5,9 @@
 use bytes::{Buf, Bytes};
 use kraft_base::audit;
 use kraft_base::limits::REQUEST_ITEM_BYTES;
+use kraft_model::metadata::config::LEGACY_CLIENTS;
 use proto_kafka::error::ProtoError;
-use proto_kafka::messages::{ApiVersionsRequest, ProduceRequest};
+use proto_kafka::messages::{ApiVersionsRequest, FetchRequest, ProduceRequest};
 use proto_kafka::protocol::Request;
 
 use super::api::Api;
@@ -33,7 +34,10 @@ pub enum RequestError {
     NoHeader(usize),
     #[error("API key {0} is not supported")]
     UnknownApi(i16),
-    #[error("{api} version {version} is not supported; supported versions: {min} to {max}")]
+    #[error(
+        "{api} version {version} is not supported; supported versions: {min} to {max}{}",
+        cause_of_refusal(api, *version)
+    )]
     Version { api: &'static str, version: i16, min: i16, max: i16 },
     #[error("{api} version {version} is malformed")]
     Shape { api: &'static str, version: i16, source: SchemaError },
@@ -44,12 +48,37 @@ pub enum RequestError {
     Decode { api: &'static str, version: i16, source: ProtoError },
 }
 
+/// The end of the message about a version that is too old. It is empty for another one.
+fn cause_of_refusal(name: &str, version: i16) -> String {
+    match apis::TABLE.iter().find(|api| api.schema.name == name) {
+        Some(api) if (api.legacy_from..api.min).contains(&version) => {
+            format!(". Kafka 4 has removed it, and brokers with {LEGACY_CLIENTS}=true serve it")
+        }
+        Some(api) if (0..api.legacy_from).contains(&version) && has_records(api) => {
+            ". It has the record formats from before Kafka 0.11, which kraft lacks".to_owned()
+        }
+        _ => String::new(),
+    }
+}
+
+fn has_records(api: &Row) -> bool {
+    [ProduceRequest::KEY, FetchRequest::KEY].contains(&api.key)
+}
+
 /// The part of the request header that all versions have in common.
 const FIXED: usize = 8;
 
 impl ClientRequest {
     /// Walks over the request in `frame` (without its length) without allocating memory.
     pub fn read(frame: &[u8]) -> Result<ClientRequest, RequestError> {
+        ClientRequest::read_with(frame, false)
+    }
+
+    /// The same for a broker with this value of `legacy.clients.enable`.
+    pub(crate) fn read_with(
+        frame: &[u8],
+        legacy_clients: bool,
+    ) -> Result<ClientRequest, RequestError> {
         let Some(&[k0, k1, v0, v1, c0, c1, c2, c3]) = frame.first_chunk::<FIXED>() else {
             return Err(RequestError::NoHeader(frame.len()));
         };
@@ -58,7 +87,8 @@ impl ClientRequest {
         let version = i16::from_be_bytes([v0, v1]);
         let correlation_id = i32::from_be_bytes([c0, c1, c2, c3]);
         let header = Header { api: api.schema.name, correlation_id, version, is_newer: false };
-        if (api.min..=api.max).contains(&version) {
+        let served = api.versions(legacy_clients);
+        if served.contains(&version) {
             let walked = ClientRequest { api, header, items: 0, body: 0, rest: 0 }.walk(frame);
             return walked.map_err(|source| RequestError::Shape {
                 api: api.schema.name,
@@ -72,7 +102,7 @@ impl ClientRequest {
             let header = Header { version: 0, is_newer: true, ..header };
             return Ok(ClientRequest { api, header, items: 0, body: frame.len(), rest: 0 });
         }
-        let (min, max) = (api.min, api.max);
+        let (min, max) = served.into_inner();
         Err(RequestError::Version { api: api.schema.name, version, min, max })
     }
 
@@ -145,15 +175,15 @@ pub(crate) fn client_id(frame: &[u8]) -> &[u8] {
     id.unwrap_or_default()
 }
 
-/// Checks and decodes the request in `frame` (without its length), without a response. For tests
-/// and fuzzing.
+/// Checks and decodes the request in `frame` (without its length), without a response, also in the
+/// versions of `legacy.clients.enable`. For tests and fuzzing.
 pub fn decode_request(frame: &mut Bytes) -> Result<ClientRequest, RequestError> {
     struct Ignore;
     impl Visitor for Ignore {
         type Output = ();
         fn visit<A: Api>(self, _: A) {}
     }
-    let request = ClientRequest::read(frame)?;
+    let request = ClientRequest::read_with(frame, true)?;
     request.decode(frame, Ignore)?;
     Ok(request)
 }

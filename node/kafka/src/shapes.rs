@@ -10,9 +10,9 @@ use super::schema::{
 const SHAPES: &[(i16, Schema)] = &[
     (0, request("Produce", 9, &[TEXT.since(3), INT16, INT32, structs(&[TEXT.until(12), UUID.since(13), structs(&[INT32, BYTES])])])),
     (1, request("Fetch", 12, &[INT32.until(14), INT32, INT32, INT32.since(3), INT8.since(4), INT32.since(7), INT32.since(7), structs(&[TEXT.until(12), UUID.since(13), structs(&[INT32, INT32.since(9), INT64, INT32.since(12), INT64.since(5), INT32])]), structs(&[TEXT.since(7).until(12), UUID.since(13), values(&INT32).since(7)]).since(7), TEXT.since(11)])),
-    (2, request("ListOffsets", 6, &[INT32, INT8.since(2), structs(&[TEXT, structs(&[INT32, INT32.since(4), INT64])]), INT32.since(10)])),
+    (2, request("ListOffsets", 6, &[INT32, INT8.since(2), structs(&[TEXT, structs(&[INT32, INT32.since(4), INT64, INT32.until(0)])]), INT32.since(10)])),
     (3, request("Metadata", 9, &[structs(&[UUID.since(10), TEXT]), BOOL.since(4), BOOL.since(8).until(10), BOOL.since(8)])),
-    (8, request("OffsetCommit", 8, &[TEXT, INT32.since(1), TEXT.since(1), TEXT.since(7), INT64.since(2).until(4), structs(&[TEXT.until(9), UUID.since(10), structs(&[INT32, INT64, INT32.since(6), TEXT])])])),
+    (8, request("OffsetCommit", 8, &[TEXT, INT32.since(1), TEXT.since(1), TEXT.since(7), INT64.since(2).until(4), structs(&[TEXT.until(9), UUID.since(10), structs(&[INT32, INT64, INT32.since(6), INT64.since(1).until(1), TEXT])])])),
     (9, request("OffsetFetch", 6, &[TEXT.until(7), structs(&[TEXT.until(7), values(&INT32).until(7)]).until(7), structs(&[TEXT.since(8), TEXT.since(9), INT32.since(9), structs(&[TEXT.since(8).until(9), UUID.since(10), values(&INT32).since(8)]).since(8)]).since(8), BOOL.since(7)])),
     (10, request("FindCoordinator", 3, &[TEXT.until(3), INT8.since(1), values(&TEXT).since(4)])),
     (11, request("JoinGroup", 6, &[TEXT, INT32, INT32.since(1), TEXT, TEXT.since(5), TEXT, structs(&[TEXT, BYTES]), TEXT.since(8)])),

@@ -20,6 +20,7 @@ structure!(ListOffsetsPartition {
     partition_index with_partition_index: i32 = Default::default(), 0..;
     current_leader_epoch with_current_leader_epoch: i32 = -1, 4..;
     timestamp with_timestamp: i64 = Default::default(), 0..;
+    max_num_offsets with_max_num_offsets: i32 = 1, 0..=0;
 });
 structure!(ListOffsetsResponse {
     throttle_time_ms with_throttle_time_ms: i32 = Default::default(), 2..;
@@ -32,6 +33,7 @@ structure!(ListOffsetsTopicResponse {
 structure!(ListOffsetsPartitionResponse {
     partition_index with_partition_index: i32 = Default::default(), 0..;
     error_code with_error_code: i16 = Default::default(), 0..;
+    old_style_offsets with_old_style_offsets: Vec<i64> = Default::default(), 0..=0;
     timestamp with_timestamp: i64 = -1, 1..;
     offset with_offset: i64 = -1, 1..;
     leader_epoch with_leader_epoch: i32 = -1, 4..;
@@ -55,6 +57,7 @@ structure!(OffsetCommitRequestPartition {
     partition_index with_partition_index: i32 = Default::default(), 0..;
     committed_offset with_committed_offset: i64 = Default::default(), 0..;
     committed_leader_epoch with_committed_leader_epoch: i32 = -1, 6..;
+    commit_timestamp with_commit_timestamp: i64 = -1, 1..=1;
     committed_metadata with_committed_metadata: Option<StrBytes> = Some(Default::default()), 0..;
 });
 structure!(OffsetCommitResponse {
@@ -576,3 +579,321 @@ structure!(TopicInfo {
     topic_configs with_topic_configs: Vec<KeyValue> = Default::default(), 0..;
 });
 }
+
+api!(19, CreateTopicsRequest, CreateTopicsResponse, 2..=7, 5);
+structure!(CreateTopicsRequest {
+    topics with_topics: Vec<CreatableTopic> = Default::default(), 0..;
+    timeout_ms with_timeout_ms: i32 = 60000, 0..;
+    validate_only with_validate_only: bool = false, 1..;
+});
+structure!(CreatableTopic {
+    name with_name: TopicName = Default::default(), 0..;
+    num_partitions with_num_partitions: i32 = Default::default(), 0..;
+    replication_factor with_replication_factor: i16 = Default::default(), 0..;
+    assignments with_assignments: Vec<CreatableReplicaAssignment> = Default::default(), 0..;
+    configs with_configs: Vec<CreatableTopicConfig> = Default::default(), 0..;
+});
+structure!(CreatableReplicaAssignment {
+    partition_index with_partition_index: i32 = Default::default(), 0..;
+    broker_ids with_broker_ids: Vec<BrokerId> = Default::default(), 0..;
+});
+structure!(CreatableTopicConfig {
+    name with_name: StrBytes = Default::default(), 0..;
+    value with_value: Option<StrBytes> = Some(Default::default()), 0..;
+});
+structure!(CreateTopicsResponse {
+    throttle_time_ms with_throttle_time_ms: i32 = Default::default(), 2..;
+    topics with_topics: Vec<CreatableTopicResult> = Default::default(), 0..;
+});
+structure!(CreatableTopicResult + extension {
+    name with_name: TopicName = Default::default(), 0..;
+    topic_id with_topic_id: Uuid = Default::default(), 7..;
+    error_code with_error_code: i16 = Default::default(), 0..;
+    error_message with_error_message: Option<StrBytes> = Some(Default::default()), 1..;
+    num_partitions with_num_partitions: i32 = -1, 5..;
+    replication_factor with_replication_factor: i16 = -1, 5..;
+    configs with_configs: Option<Vec<CreatableTopicConfigs>> = Some(Default::default()), 5..;
+});
+structure!(CreatableTopicConfigs {
+    name with_name: StrBytes = Default::default(), 5..;
+    value with_value: Option<StrBytes> = Some(Default::default()), 5..;
+    read_only with_read_only: bool = Default::default(), 5..;
+    config_source with_config_source: i8 = -1, 5..;
+    is_sensitive with_is_sensitive: bool = Default::default(), 5..;
+});
+
+api!(20, DeleteTopicsRequest, DeleteTopicsResponse, 1..=6, 4);
+structure!(DeleteTopicsRequest {
+    topics with_topics: Vec<DeleteTopicState> = Default::default(), 6..;
+    topic_names with_topic_names: Vec<TopicName> = Default::default(), 0..=5;
+    timeout_ms with_timeout_ms: i32 = Default::default(), 0..;
+});
+structure!(DeleteTopicState {
+    name with_name: Option<TopicName> = None, 6..;
+    topic_id with_topic_id: Uuid = Default::default(), 6..;
+});
+structure!(DeleteTopicsResponse {
+    throttle_time_ms with_throttle_time_ms: i32 = Default::default(), 1..;
+    responses with_responses: Vec<DeletableTopicResult> = Default::default(), 0..;
+});
+structure!(DeletableTopicResult {
+    name with_name: Option<TopicName> = Some(Default::default()), 0..;
+    topic_id with_topic_id: Uuid = Default::default(), 6..;
+    error_code with_error_code: i16 = Default::default(), 0..;
+    error_message with_error_message: Option<StrBytes> = None, 5..;
+});
+
+api!(23, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, 2..=4, 4);
+structure!(OffsetForLeaderEpochRequest {
+    replica_id with_replica_id: BrokerId = BrokerId(-2), 3..;
+    topics with_topics: Vec<OffsetForLeaderTopic> = Default::default(), 0..;
+});
+structure!(OffsetForLeaderTopic {
+    topic with_topic: TopicName = Default::default(), 0..;
+    partitions with_partitions: Vec<OffsetForLeaderPartition> = Default::default(), 0..;
+});
+structure!(OffsetForLeaderPartition {
+    partition with_partition: i32 = Default::default(), 0..;
+    current_leader_epoch with_current_leader_epoch: i32 = -1, 2..;
+    leader_epoch with_leader_epoch: i32 = Default::default(), 0..;
+});
+structure!(OffsetForLeaderEpochResponse {
+    throttle_time_ms with_throttle_time_ms: i32 = Default::default(), 2..;
+    topics with_topics: Vec<OffsetForLeaderTopicResult> = Default::default(), 0..;
+});
+structure!(OffsetForLeaderTopicResult {
+    topic with_topic: TopicName = Default::default(), 0..;
+    partitions with_partitions: Vec<EpochEndOffset> = Default::default(), 0..;
+});
+structure!(EpochEndOffset {
+    error_code with_error_code: i16 = Default::default(), 0..;
+    partition with_partition: i32 = Default::default(), 0..;
+    leader_epoch with_leader_epoch: i32 = -1, 1..;
+    end_offset with_end_offset: i64 = -1, 0..;
+});
+
+api!(29, DescribeAclsRequest, DescribeAclsResponse, 1..=3, 2);
+structure!(DescribeAclsRequest {
+    resource_type_filter with_resource_type_filter: i8 = Default::default(), 0..;
+    resource_name_filter with_resource_name_filter: Option<StrBytes> = Some(Default::default()), 0..;
+    pattern_type_filter with_pattern_type_filter: i8 = 3, 1..;
+    principal_filter with_principal_filter: Option<StrBytes> = Some(Default::default()), 0..;
+    host_filter with_host_filter: Option<StrBytes> = Some(Default::default()), 0..;
+    operation with_operation: i8 = Default::default(), 0..;
+    permission_type with_permission_type: i8 = Default::default(), 0..;
+});
+structure!(DescribeAclsResponse {
+    throttle_time_ms with_throttle_time_ms: i32 = Default::default(), 0..;
+    error_code with_error_code: i16 = Default::default(), 0..;
+    error_message with_error_message: Option<StrBytes> = Some(Default::default()), 0..;
+    resources with_resources: Vec<DescribeAclsResource> = Default::default(), 0..;
+});
+structure!(DescribeAclsResource {
+    resource_type with_resource_type: i8 = Default::default(), 0..;
+    resource_name with_resource_name: StrBytes = Default::default(), 0..;
+    pattern_type with_pattern_type: i8 = 3, 1..;
+    acls with_acls: Vec<AclDescription> = Default::default(), 0..;
+});
+structure!(AclDescription {
+    principal with_principal: StrBytes = Default::default(), 0..;
+    host with_host: StrBytes = Default::default(), 0..;
+    operation with_operation: i8 = Default::default(), 0..;
+    permission_type with_permission_type: i8 = Default::default(), 0..;
+});
+
+api!(30, CreateAclsRequest, CreateAclsResponse, 1..=3, 2);
+structure!(CreateAclsRequest {
+    creations with_creations: Vec<AclCreation> = Default::default(), 0..;
+});
+structure!(AclCreation {
+    resource_type with_resource_type: i8 = Default::default(), 0..;
+    resource_name with_resource_name: StrBytes = Default::default(), 0..;
+    resource_pattern_type with_resource_pattern_type: i8 = 3, 1..;
+    principal with_principal: StrBytes = Default::default(), 0..;
+    host with_host: StrBytes = Default::default(), 0..;
+    operation with_operation: i8 = Default::default(), 0..;
+    permission_type with_permission_type: i8 = Default::default(), 0..;
+});
+structure!(CreateAclsResponse {
+    throttle_time_ms with_throttle_time_ms: i32 = Default::default(), 0..;
+    results with_results: Vec<AclCreationResult> = Default::default(), 0..;
+});
+structure!(AclCreationResult {
+    error_code with_error_code: i16 = Default::default(), 0..;
+    error_message with_error_message: Option<StrBytes> = Some(Default::default()), 0..;
+});
+
+api!(31, DeleteAclsRequest, DeleteAclsResponse, 1..=3, 2);
+structure!(DeleteAclsRequest {
+    filters with_filters: Vec<DeleteAclsFilter> = Default::default(), 0..;
+});
+structure!(DeleteAclsFilter {
+    resource_type_filter with_resource_type_filter: i8 = Default::default(), 0..;
+    resource_name_filter with_resource_name_filter: Option<StrBytes> = Some(Default::default()), 0..;
+    pattern_type_filter with_pattern_type_filter: i8 = 3, 1..;
+    principal_filter with_principal_filter: Option<StrBytes> = Some(Default::default()), 0..;
+    host_filter with_host_filter: Option<StrBytes> = Some(Default::default()), 0..;
+    operation with_operation: i8 = Default::default(), 0..;
+    permission_type with_permission_type: i8 = Default::default(), 0..;
+});
+structure!(DeleteAclsResponse {
+    throttle_time_ms with_throttle_time_ms: i32 = Default::default(), 0..;
+    filter_results with_filter_results: Vec<DeleteAclsFilterResult> = Default::default(), 0..;
+});
+structure!(DeleteAclsFilterResult {
+    error_code with_error_code: i16 = Default::default(), 0..;
+    error_message with_error_message: Option<StrBytes> = Some(Default::default()), 0..;
+    matching_acls with_matching_acls: Vec<DeleteAclsMatchingAcl> = Default::default(), 0..;
+});
+structure!(DeleteAclsMatchingAcl {
+    error_code with_error_code: i16 = Default::default(), 0..;
+    error_message with_error_message: Option<StrBytes> = Some(Default::default()), 0..;
+    resource_type with_resource_type: i8 = Default::default(), 0..;
+    resource_name with_resource_name: StrBytes = Default::default(), 0..;
+    pattern_type with_pattern_type: i8 = 3, 1..;
+    principal with_principal: StrBytes = Default::default(), 0..;
+    host with_host: StrBytes = Default::default(), 0..;
+    operation with_operation: i8 = Default::default(), 0..;
+    permission_type with_permission_type: i8 = Default::default(), 0..;
+});
+
+api!(32, DescribeConfigsRequest, DescribeConfigsResponse, 1..=4, 4);
+structure!(DescribeConfigsRequest {
+    resources with_resources: Vec<DescribeConfigsResource> = Default::default(), 0..;
+    include_synonyms with_include_synonyms: bool = false, 1..;
+    include_documentation with_include_documentation: bool = false, 3..;
+});
+structure!(DescribeConfigsResource {
+    resource_type with_resource_type: i8 = Default::default(), 0..;
+    resource_name with_resource_name: StrBytes = Default::default(), 0..;
+    configuration_keys with_configuration_keys: Option<Vec<StrBytes>> = Some(Default::default()), 0..;
+});
+structure!(DescribeConfigsResponse {
+    throttle_time_ms with_throttle_time_ms: i32 = Default::default(), 0..;
+    results with_results: Vec<DescribeConfigsResult> = Default::default(), 0..;
+});
+structure!(DescribeConfigsResult {
+    error_code with_error_code: i16 = Default::default(), 0..;
+    error_message with_error_message: Option<StrBytes> = Some(Default::default()), 0..;
+    resource_type with_resource_type: i8 = Default::default(), 0..;
+    resource_name with_resource_name: StrBytes = Default::default(), 0..;
+    configs with_configs: Vec<DescribeConfigsResourceResult> = Default::default(), 0..;
+});
+structure!(DescribeConfigsResourceResult {
+    name with_name: StrBytes = Default::default(), 0..;
+    value with_value: Option<StrBytes> = Some(Default::default()), 0..;
+    read_only with_read_only: bool = Default::default(), 0..;
+    is_default with_is_default: bool = Default::default(), 0..=0;
+    config_source with_config_source: i8 = -1, 1..;
+    is_sensitive with_is_sensitive: bool = Default::default(), 0..;
+    synonyms with_synonyms: Vec<DescribeConfigsSynonym> = Default::default(), 1..;
+    config_type with_config_type: i8 = 0, 3..;
+    documentation with_documentation: Option<StrBytes> = Some(Default::default()), 3..;
+});
+structure!(DescribeConfigsSynonym {
+    name with_name: StrBytes = Default::default(), 1..;
+    value with_value: Option<StrBytes> = Some(Default::default()), 1..;
+    source with_source: i8 = Default::default(), 1..;
+});
+
+api!(34, AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, 1..=2, 2);
+structure!(AlterReplicaLogDirsRequest {
+    dirs with_dirs: Vec<AlterReplicaLogDir> = Default::default(), 0..;
+});
+structure!(AlterReplicaLogDir {
+    path with_path: StrBytes = Default::default(), 0..;
+    topics with_topics: Vec<AlterReplicaLogDirTopic> = Default::default(), 0..;
+});
+structure!(AlterReplicaLogDirTopic {
+    name with_name: TopicName = Default::default(), 0..;
+    partitions with_partitions: Vec<i32> = Default::default(), 0..;
+});
+structure!(AlterReplicaLogDirsResponse {
+    throttle_time_ms with_throttle_time_ms: i32 = Default::default(), 0..;
+    results with_results: Vec<AlterReplicaLogDirTopicResult> = Default::default(), 0..;
+});
+structure!(AlterReplicaLogDirTopicResult {
+    topic_name with_topic_name: TopicName = Default::default(), 0..;
+    partitions with_partitions: Vec<AlterReplicaLogDirPartitionResult> = Default::default(), 0..;
+});
+structure!(AlterReplicaLogDirPartitionResult {
+    partition_index with_partition_index: i32 = Default::default(), 0..;
+    error_code with_error_code: i16 = Default::default(), 0..;
+});
+
+api!(38, CreateDelegationTokenRequest, CreateDelegationTokenResponse, 1..=3, 2);
+structure!(CreateDelegationTokenRequest {
+    owner_principal_type with_owner_principal_type: Option<StrBytes> = Some(Default::default()), 3..;
+    owner_principal_name with_owner_principal_name: Option<StrBytes> = Some(Default::default()), 3..;
+    renewers with_renewers: Vec<CreatableRenewers> = Default::default(), 0..;
+    max_lifetime_ms with_max_lifetime_ms: i64 = Default::default(), 0..;
+});
+structure!(CreatableRenewers {
+    principal_type with_principal_type: StrBytes = Default::default(), 0..;
+    principal_name with_principal_name: StrBytes = Default::default(), 0..;
+});
+structure!(CreateDelegationTokenResponse {
+    error_code with_error_code: i16 = Default::default(), 0..;
+    principal_type with_principal_type: StrBytes = Default::default(), 0..;
+    principal_name with_principal_name: StrBytes = Default::default(), 0..;
+    token_requester_principal_type with_token_requester_principal_type: StrBytes = Default::default(), 3..;
+    token_requester_principal_name with_token_requester_principal_name: StrBytes = Default::default(), 3..;
+    issue_timestamp_ms with_issue_timestamp_ms: i64 = Default::default(), 0..;
+    expiry_timestamp_ms with_expiry_timestamp_ms: i64 = Default::default(), 0..;
+    max_timestamp_ms with_max_timestamp_ms: i64 = Default::default(), 0..;
+    token_id with_token_id: StrBytes = Default::default(), 0..;
+    hmac with_hmac: Bytes = Default::default(), 0..;
+    throttle_time_ms with_throttle_time_ms: i32 = Default::default(), 0..;
+});
+
+api!(39, RenewDelegationTokenRequest, RenewDelegationTokenResponse, 1..=2, 2);
+structure!(RenewDelegationTokenRequest {
+    hmac with_hmac: Bytes = Default::default(), 0..;
+    renew_period_ms with_renew_period_ms: i64 = Default::default(), 0..;
+});
+structure!(RenewDelegationTokenResponse {
+    error_code with_error_code: i16 = Default::default(), 0..;
+    expiry_timestamp_ms with_expiry_timestamp_ms: i64 = Default::default(), 0..;
+    throttle_time_ms with_throttle_time_ms: i32 = Default::default(), 0..;
+});
+
+api!(40, ExpireDelegationTokenRequest, ExpireDelegationTokenResponse, 1..=2, 2);
+structure!(ExpireDelegationTokenRequest {
+    hmac with_hmac: Bytes = Default::default(), 0..;
+    expiry_time_period_ms with_expiry_time_period_ms: i64 = Default::default(), 0..;
+});
+structure!(ExpireDelegationTokenResponse {
+    error_code with_error_code: i16 = Default::default(), 0..;
+    expiry_timestamp_ms with_expiry_timestamp_ms: i64 = Default::default(), 0..;
+    throttle_time_ms with_throttle_time_ms: i32 = Default::default(), 0..;
+});
+
+api!(41, DescribeDelegationTokenRequest, DescribeDelegationTokenResponse, 1..=3, 2);
+structure!(DescribeDelegationTokenRequest {
+    owners with_owners: Option<Vec<DescribeDelegationTokenOwner>> = Some(Default::default()), 0..;
+});
+structure!(DescribeDelegationTokenOwner {
+    principal_type with_principal_type: StrBytes = Default::default(), 0..;
+    principal_name with_principal_name: StrBytes = Default::default(), 0..;
+});
+structure!(DescribeDelegationTokenResponse {
+    error_code with_error_code: i16 = Default::default(), 0..;
+    tokens with_tokens: Vec<DescribedDelegationToken> = Default::default(), 0..;
+    throttle_time_ms with_throttle_time_ms: i32 = Default::default(), 0..;
+});
+structure!(DescribedDelegationToken {
+    principal_type with_principal_type: StrBytes = Default::default(), 0..;
+    principal_name with_principal_name: StrBytes = Default::default(), 0..;
+    token_requester_principal_type with_token_requester_principal_type: StrBytes = Default::default(), 3..;
+    token_requester_principal_name with_token_requester_principal_name: StrBytes = Default::default(), 3..;
+    issue_timestamp with_issue_timestamp: i64 = Default::default(), 0..;
+    expiry_timestamp with_expiry_timestamp: i64 = Default::default(), 0..;
+    max_timestamp with_max_timestamp: i64 = Default::default(), 0..;
+    token_id with_token_id: StrBytes = Default::default(), 0..;
+    hmac with_hmac: Bytes = Default::default(), 0..;
+    renewers with_renewers: Vec<DescribedDelegationTokenRenewer> = Default::default(), 0..;
+});
+structure!(DescribedDelegationTokenRenewer {
+    principal_type with_principal_type: StrBytes = Default::default(), 0..;
+    principal_name with_principal_name: StrBytes = Default::default(), 0..;
+});

@@ -1,5 +1,7 @@
-//! The messages of which Apache Kafka has newer versions than `proto-kafka`. node/kafka/shapes.py generates them from Kafka's
-//! definitions, with the names and traits of that crate. When the crate has a version, its API leaves the script's list.
+//! The messages of which `proto-kafka` lacks versions. node/kafka/shapes.py generates them from Kafka's definitions, with the
+//! names and traits of that crate. When the crate has a version, its API leaves the script's list.
+//!
+//! `VERSIONS` are those of Kafka 4. Each message also reads and writes the versions below them, which KIP-896 has removed.
 
 #![warn(unreachable_pub)]
 
@@ -211,10 +213,12 @@ converted! {
     bool: |it: &bool| u8::from(*it), |byte: u8| Ok(byte != 0);
     Uuid: Uuid::as_u128, |bits| Ok(Uuid::from_u128(bits));
     StrBytes: |it: &StrBytes| Some(it.clone()), not_null;
+    Bytes: |bytes: &Bytes| Some(bytes.clone()), not_null;
     BrokerId: |it: &BrokerId| it.0, |id| Ok(BrokerId(id));
     ProducerId: |it: &ProducerId| it.0, |id| Ok(ProducerId(id));
     Option<GroupId>: |it: &Option<GroupId>| it.clone().map(|id| id.0), |id: Option<_>| Ok(id.map(GroupId));
     GroupId: |it: &GroupId| it.0.clone(), |id| Ok(GroupId(id));
+    Option<TopicName>: |name: &Option<TopicName>| name.clone().map(|name| name.0), |name: Option<_>| Ok(name.map(TopicName));
     TopicName: |it: &TopicName| it.0.clone(), |name| Ok(TopicName(name));
 }
 

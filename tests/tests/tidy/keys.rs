@@ -2,7 +2,7 @@
 
 use kraft_model::metadata::config::{
     BALANCER_BROKERS, BALANCER_MOVES, Change, GROUP_KEYS, HIDDEN_TOPIC_KEYS, Kind, MIRROR_SOURCE,
-    NODE_KEYS, NodeKey, ResourceKey, TOPIC_KEYS, TopicKey, node_keys,
+    NODE_KEYS, NodeKey, REMOVED_TOPIC_KEYS, ResourceKey, TOPIC_KEYS, TopicKey, node_keys,
 };
 
 use super::{read, root};
@@ -14,7 +14,7 @@ const PAGE: &str = "docs/configuration.md";
 const SUBJECTS: &[(&str, &[&str])] = &[
     ("identity", &["process.", "node.", "broker.id", "broker.rack"]),
     ("listeners", &["listener", "advertised.", "inter.broker.", "security.", "controller.listener.", "allow.plaintext"]),
-    ("requests", &["socket.", "connections.", "fetch.", "max.connection", "num.io.", "message.", "coordinator."]),
+    ("requests", &["socket.", "connections.", "fetch.", "max.connection", "num.io.", "message.", "coordinator.", "legacy."]),
     ("storage", &["log.", "metadata.log.dir", "open.files"]),
     ("compaction", &["log.cleaner."]),
     ("new topics", &["auto.create.", "delete.topic.", "num.partitions", "default."]),
@@ -142,12 +142,21 @@ fn unused_topics() -> String {
     )
 }
 
+fn removed_topics() -> String {
+    let row = |key: &TopicKey| {
+        let meaning = key.unused.map_or(key.doc.to_owned(), |why| format!("No effect: {why}."));
+        vec![code(key.name), code(key.default), values(key.kind), meaning]
+    };
+    table("| topic key | default | values | meaning |", REMOVED_TOPIC_KEYS.iter().map(row))
+}
+
 #[test]
 fn the_manual_has_each_key_with_its_type_and_its_bounds() {
     let others = [
         ("topics", topics(false)),
         ("internal topics", topics(true)),
         ("topic defaults", topic_defaults()),
+        ("removed topics", removed_topics()),
         ("groups", groups()),
         ("unused topics", unused_topics()),
     ];

@@ -112,6 +112,7 @@ pub(super) fn with_other_defaults() -> State {
         unclean_leader_election: true,
         auto_leader_rebalance: false,
         delete_topics: false,
+        legacy_clients: true,
     };
     // At this level an unclean election does not wait for reports.
     with_brokers(State::fresh(defaults, FormatLevel::FEATURES), &[1, 2])

@@ -40,8 +40,8 @@ pub use group_keys::{
 pub use kind::{Kind, duration_ms, elements, java_double, parse_bool};
 pub use node_keys::NODE_KEYS;
 pub use topic_keys::{
-    HIDDEN_TOPIC_KEYS, INTERNAL_SEGMENT_BYTES, KEY_VALIDATION, MIRROR_SOURCE, TOPIC_KEYS,
-    VALUE_VALIDATION,
+    HIDDEN_TOPIC_KEYS, INTERNAL_SEGMENT_BYTES, KEY_VALIDATION, MIRROR_SOURCE, REMOVED_TOPIC_KEYS,
+    TIMESTAMP_DIFFERENCE, TOPIC_KEYS, VALUE_VALIDATION, removed_topic_key,
 };
 
 pub const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
@@ -51,6 +51,8 @@ pub const MIN_ISR_OF_ONE_IS_CHOSEN: &str = "min.insync.replicas.of.one.is.chosen
 /// P9: what the balancer stores among the values of all brokers.
 pub const BALANCER_MOVES: &str = "auto.balance.moves";
 pub const BALANCER_BROKERS: &str = "auto.balance.known.brokers";
+/// The node key that restores the request versions and the topic keys of Kafka 3.
+pub const LEGACY_CLIENTS: &str = "legacy.clients.enable";
 pub const UNCLEAN_LEADER_ELECTION: &str = "unclean.leader.election.enable";
 
 /// A key of a topic's configuration. All of them can be changed while brokers run.
@@ -198,6 +200,36 @@ pub fn checked(resource: ResourceKind, name: &str, value: &str) -> Result<String
         ResourceKind::Broker => broker_kind(name)?,
         ResourceKind::Group | ResourceKind::ClientMetrics => resource_kind(resource, name)?,
     };
+    checked_as(kind, resource, name, value)
+}
+
+/// As [`checked`], for a controller with this value of [`LEGACY_CLIENTS`].
+pub(super) fn checked_with(
+    legacy_clients: bool,
+    resource: ResourceKind,
+    name: &str,
+    value: &str,
+) -> Result<String, Refusal> {
+    let legacy = topic_keys::legacy_kind(name).filter(|_| resource == ResourceKind::Topic);
+    match legacy {
+        Some(kind) if legacy_clients => checked_as(kind, resource, name, value),
+        Some(kind) if kind.check(value).is_ok() => {
+            checked(resource, name, value).map_err(|refusal| {
+                let cure =
+                    format!("Kafka 3 accepts it, as do controllers with {LEGACY_CLIENTS}=true");
+                Refusal::new(refusal.code, format!("{}. {cure}", refusal.message))
+            })
+        }
+        _ => checked(resource, name, value),
+    }
+}
+
+fn checked_as(
+    kind: Kind,
+    resource: ResourceKind,
+    name: &str,
+    value: &str,
+) -> Result<String, Refusal> {
     // Kafka's error code depends on the resource.
     let code = match resource {
         ResourceKind::Broker => ErrorCode::InvalidRequest,
@@ -251,7 +283,10 @@ pub fn list_default(resource: ResourceKind, name: &str) -> Option<&'static str> 
 /// If this value has no effect: what applies instead. `None` if it has its effect.
 pub fn without_effect(resource: ResourceKind, name: &str, value: &str) -> Option<&'static str> {
     let (unused, default) = match resource {
-        ResourceKind::Topic => topic_key(name).map(|key| (key.unused, Some(key.default)))?,
+        ResourceKind::Topic => {
+            let key = topic_key(name).or_else(|| removed_topic_key(name))?;
+            (key.unused, Some(key.default))
+        }
         ResourceKind::Broker => match node_key(name) {
             Some(key) if key.change == Change::Stored => {
                 (Some("nodes use the value in their files"), None)

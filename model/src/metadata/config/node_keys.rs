@@ -218,6 +218,7 @@ pub const NODE_KEYS: &[NodeKey] = &[
     live("auto.balance.moves", Kind::Text, "", "Written by the balancer: its running moves, each as topic id, partition, target replicas and reason."),
     live("auto.balance.known.brokers", Kind::Text, "", "Written by the balancer: the brokers that it does not fill, because they are not new."),
     key("message.max.decompressed.bytes", Kind::Int(0, 100_000_000), "100000000", "The most bytes that a batch may decompress to. The default is the largest value, because librdkafka's consumers accept no more. Below it, 30 times the topic's max.message.bytes, and 4 MiB, are always allowed."),
+    key(super::LEGACY_CLIENTS, Kind::Bool, "false", "Whether brokers serve the request versions, and controllers accept the topic keys, that Kafka 4 has removed. Clients of Kafka 2 and 3 may need them."),
     key("coordinator.id.max.bytes", Kind::Int(1, SHORT), "4096", "The most bytes of a group's id or a transactional id. Each committed offset is stored with the id."),
     key("allow.plaintext", Kind::Bool, "false", "Whether listeners without encryption can accept connections from other hosts."),
     unset("peer.tls.ca", Kind::Text, "The file with the authority that issues the certificates of nodes, in PEM. Nodes then accept only each other's certificates."),

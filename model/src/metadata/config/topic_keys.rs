@@ -47,11 +47,38 @@ const TIMESTAMP_TYPES: &[&str] = &["CreateTime", "LogAppendTime"];
 const POLICIES: &[&str] = &["compact", "delete"];
 
 const FLUSHES: &str = "log.flush determines whether acknowledgements wait for the disk";
+const ONE_FORMAT: &str = "records are always stored and sent in the format of Kafka 0.11 and later";
 const NO_TIERS: &str = "there is no tiered storage";
 
 /// The keys that are described only where they are set.
 pub const HIDDEN_TOPIC_KEYS: &[TopicKey] =
     &[INTERNAL_SEGMENT_BYTES, MIRROR_SOURCE, KEY_VALIDATION, VALUE_VALIDATION];
+
+/// The keys that Kafka 4 has removed (KIP-724, KIP-937). Only `legacy.clients.enable` lets clients
+/// set them, but a stored value keeps its effect without it.
+#[rustfmt::skip]
+pub const REMOVED_TOPIC_KEYS: &[TopicKey] = &[
+    unused("message.downconversion.enable", Kind::Bool, "true", &[], ONE_FORMAT),
+    unused("message.format.version", Kind::Text, "3.0-IV1", &[], ONE_FORMAT),
+    TIMESTAMP_DIFFERENCE,
+];
+
+#[rustfmt::skip]
+pub const TIMESTAMP_DIFFERENCE: TopicKey = key("message.timestamp.difference.max.ms", Kind::Long(0, ANY), "9223372036854775807", &[],
+    "Replaces message.timestamp.before.max.ms and message.timestamp.after.max.ms, where these have their defaults or no limit.");
+
+/// The values of a key in Kafka 3, if Kafka 4 has none or fewer (KIP-1030).
+pub(super) fn legacy_kind(name: &str) -> Option<Kind> {
+    match name {
+        "segment.bytes" => Some(Kind::Int(14, INT)),
+        _ => removed_topic_key(name).map(|key| key.kind),
+    }
+}
+
+/// The key of [`REMOVED_TOPIC_KEYS`] with this name.
+pub fn removed_topic_key(name: &str) -> Option<&'static TopicKey> {
+    REMOVED_TOPIC_KEYS.iter().find(|key| key.name == name)
+}
 
 #[rustfmt::skip]
 pub const KEY_VALIDATION: TopicKey = key("confluent.key.schema.validation", Kind::Bool, "false", &[],

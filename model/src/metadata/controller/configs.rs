@@ -35,7 +35,7 @@ impl<R: Rules> DecisionContext<R> {
             let result = if repeated.contains(&resource(change)) {
                 refuse(ErrorCode::InvalidRequest, "Each resource must appear at most once.")
             } else {
-                alter(image, change, &mut edited).and_then(|new| {
+                alter(image, change, self.defaults.legacy_clients, &mut edited).and_then(|new| {
                     check_room(&records, new.len(), MAX_VALUES)?;
                     records.extend(new);
                     Ok(())
@@ -92,13 +92,18 @@ fn refuse<T>(code: ErrorCode, message: impl Into<String>) -> Result<T, Refusal> 
     Err(Refusal::new(code, message))
 }
 
-fn alter(image: &Image, change: &ConfigChange, edited: &mut usize) -> Result<Vec<Record>, Refusal> {
+fn alter(
+    image: &Image,
+    change: &ConfigChange,
+    legacy_clients: bool,
+    edited: &mut usize,
+) -> Result<Vec<Record>, Refusal> {
     check_exists(image, change)?;
     let none = Configs::new();
     let before = image.configs.get(&(change.kind, change.resource.clone()));
     let before = before.map_or(&none, |configs| &**configs);
     check_edited(before, change, edited)?;
-    let mut after = altered(before, change)?;
+    let mut after = altered(before, change, legacy_clients)?;
     check_min_isr(before, &after, change)?;
     if change.kind == ResourceKind::Topic {
         let key = config::MIRROR_SOURCE.name;
@@ -189,6 +194,7 @@ fn check_exists(image: &Image, change: &ConfigChange) -> Result<(), Refusal> {
 fn altered<'a>(
     before: &'a Configs,
     change: &'a ConfigChange,
+    legacy_clients: bool,
 ) -> Result<BTreeMap<&'a str, Option<String>>, Refusal> {
     let mut after = BTreeMap::new();
     if change.replace {
@@ -207,7 +213,8 @@ fn altered<'a>(
             ConfigOp::Append(items) => Some(edit_list(change.kind, name, before, items, true)?),
             ConfigOp::Subtract(items) => Some(edit_list(change.kind, name, before, items, false)?),
         };
-        let value = value.map(|value| config::checked(change.kind, name, &value));
+        let value =
+            value.map(|value| config::checked_with(legacy_clients, change.kind, name, &value));
         after.insert(name, value.transpose()?);
     }
     Ok(after)

@@ -23,6 +23,8 @@ pub struct ControllerDefaults {
     pub auto_leader_rebalance: bool,
     /// `delete.topic.enable`
     pub delete_topics: bool,
+    /// `legacy.clients.enable`
+    pub legacy_clients: bool,
 }
 
 impl Default for ControllerDefaults {
@@ -35,6 +37,7 @@ impl Default for ControllerDefaults {
             unclean_leader_election: false,
             auto_leader_rebalance: true,
             delete_topics: true,
+            legacy_clients: false,
         }
     }
 }

@@ -96,7 +96,7 @@ impl<R: Rules> DecisionContext<R> {
         topic: &NewTopic,
         placer: &mut Placer,
     ) -> Result<(Vec<Record>, TopicCreated), Refusal> {
-        let configs = checked_configs(image, topic)?;
+        let configs = checked_configs(image, topic, self.defaults.legacy_clients)?;
         let replicas = if topic.assignments.is_empty() {
             let partitions = topic.partitions.filter(|&it| it != -1);
             let factor = topic.replication_factor.filter(|&it| it != -1);
@@ -275,11 +275,18 @@ fn refuse<T>(code: ErrorCode, message: impl Into<String>) -> Result<T, Refusal> 
 }
 
 /// The values of a new topic as they are stored. Of a repeated key the last one counts.
-fn checked_configs(image: &Image, topic: &NewTopic) -> Result<Vec<(String, String)>, Refusal> {
+fn checked_configs(
+    image: &Image,
+    topic: &NewTopic,
+    legacy_clients: bool,
+) -> Result<Vec<(String, String)>, Refusal> {
     let last: BTreeMap<&str, &str> =
         topic.configs.iter().map(|(name, it)| (&**name, &**it)).collect_by_insert();
     let checked = last.iter().map(|(&name, value)| {
-        Ok((name.to_owned(), config::checked(ResourceKind::Topic, name, value)?))
+        Ok((
+            name.to_owned(),
+            config::checked_with(legacy_clients, ResourceKind::Topic, name, value)?,
+        ))
     });
     let checked = checked.collect::<Result<_, Refusal>>()?;
     let default = |name: &str| image.config(ResourceKind::Broker, "", config::broker_name(name));

@@ -239,6 +239,28 @@ fn partitions_are_added_and_never_removed() {
 }
 
 #[test]
+fn the_values_of_kafka_3_need_their_key_but_can_always_be_deleted() {
+    for legacy_clients in [false, true] {
+        let defaults = ControllerDefaults { legacy_clients, ..Default::default() };
+        let mut cluster = Cluster::with_defaults(defaults);
+        cluster.start(1);
+        cluster.create_topic(topic(1, 1)).expect("it is created");
+        let mut alter = |name, op| configure(&mut cluster, ResourceKind::Topic, "orders", name, op);
+        for name in ["message.timestamp.difference.max.ms", "segment.bytes"] {
+            match alter(name, set("100")) {
+                Ok(()) => assert!(legacy_clients, "{name}"),
+                Err((_, why)) => {
+                    assert!(!legacy_clients && why.contains("legacy.clients.enable=true"), "{why}")
+                }
+            }
+            let (_, why) = alter(name, set("-1")).expect_err("no Kafka has that value");
+            assert!(!why.contains("legacy"), "{why}");
+            assert_eq!(alter(name, ConfigOp::Delete), Ok(()));
+        }
+    }
+}
+
+#[test]
 fn an_invalid_configuration_value_gives_an_error_with_key_and_value() {
     let mut cluster = Cluster::with_topic(1);
     let topic = ResourceKind::Topic;

@@ -27,6 +27,7 @@ pub(super) fn defaults(config: &NodeConfig) -> ControllerDefaults {
     ControllerDefaults {
         auto_leader_rebalance: config.auto_leader_rebalance,
         delete_topics: config.delete_topics,
+        legacy_clients: config.legacy_clients,
         num_partitions: config.num_partitions,
         default_replication_factor: config.default_replication_factor,
         min_insync_replicas: topic(MIN_INSYNC_REPLICAS).parse().unwrap_or(1),
@@ -154,6 +155,7 @@ mod tests {
             ("unclean.leader.election.enable", "TRUE"),
             ("auto.leader.rebalance.enable", "false"),
             ("delete.topic.enable", "false"),
+            ("legacy.clients.enable", "true"),
         ];
         let config = NodeConfig::on_loopback(NodeId(1), home.path(), &settings);
         let expected = ControllerDefaults {
@@ -163,6 +165,7 @@ mod tests {
             unclean_leader_election: true,
             auto_leader_rebalance: false,
             delete_topics: false,
+            legacy_clients: true,
         };
         assert_eq!(defaults(&config.expect("a valid configuration")), expected);
         let config = NodeConfig::on_loopback(NodeId(1), home.path(), &[]);

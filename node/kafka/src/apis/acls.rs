@@ -1,20 +1,16 @@
 //! DescribeAcls, CreateAcls and DeleteAcls (KIP-140, KIP-290).
 
+use kraft_messages::{
+    AclCreation, AclCreationResult, AclDescription, CreateAclsRequest, CreateAclsResponse,
+    DeleteAclsFilter, DeleteAclsFilterResult, DeleteAclsMatchingAcl, DeleteAclsRequest,
+    DeleteAclsResponse, DescribeAclsRequest, DescribeAclsResource, DescribeAclsResponse,
+};
 use kraft_model::ErrorCode;
 use kraft_model::access::{
     Acl, AclFilter, Entry, Operation as Allowed, Pattern, PatternFilter, PatternType, Permission,
     Principal, ResourceType, stored_host,
 };
 use kraft_model::metadata::Refusal;
-use proto_kafka::messages::create_acls_request::AclCreation;
-use proto_kafka::messages::create_acls_response::AclCreationResult;
-use proto_kafka::messages::delete_acls_request::DeleteAclsFilter;
-use proto_kafka::messages::delete_acls_response::{DeleteAclsFilterResult, DeleteAclsMatchingAcl};
-use proto_kafka::messages::describe_acls_response::{AclDescription, DescribeAclsResource};
-use proto_kafka::messages::{
-    CreateAclsRequest, CreateAclsResponse, DeleteAclsRequest, DeleteAclsResponse,
-    DescribeAclsRequest, DescribeAclsResponse,
-};
 use proto_kafka::protocol::StrBytes;
 
 use super::wire::{invalid, string};
@@ -78,6 +74,7 @@ fn describe(call: &Call, request: &DescribeAclsRequest) -> Result<Vec<Acl>, Refu
 
 impl Api for DescribeAclsRequest {
     const SERVED: Versions = 1..=3;
+    const LEGACY_FROM: i16 = 0;
 
     fn answer_bytes(&self, call: &Call) -> usize {
         call.cluster().acl_bytes()
@@ -152,6 +149,7 @@ async fn create(
 
 impl Api for CreateAclsRequest {
     const SERVED: Versions = 1..=3;
+    const LEGACY_FROM: i16 = 0;
     const FOR_CONTROLLER: bool = true;
 
     async fn answer(self, call: &Call) -> CreateAclsResponse {
@@ -191,6 +189,7 @@ async fn delete(call: &Call, filters: &[DeleteAclsFilter]) -> Result<Vec<Vec<Acl
 
 impl Api for DeleteAclsRequest {
     const SERVED: Versions = 1..=3;
+    const LEGACY_FROM: i16 = 0;
     const FOR_CONTROLLER: bool = true;
 
     fn answer_bytes(&self, call: &Call) -> usize {

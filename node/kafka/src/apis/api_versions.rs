@@ -15,7 +15,7 @@ impl Api for ApiVersionsRequest {
 
     async fn answer(self, call: &Call) -> ApiVersionsResponse {
         if call.is_newer {
-            return listed(ErrorCode::UnsupportedVersion.code());
+            return listed(call, ErrorCode::UnsupportedVersion.code());
         }
         if call.version >= 3
             && !(is_software(&self.client_software_name)
@@ -46,18 +46,19 @@ impl Api for ApiVersionsRequest {
                 .with_min_version(it.lowest)
                 .with_max_version(it.highest)
         });
-        listed(super::wire::NONE)
+        listed(call, super::wire::NONE)
             .with_supported_features(supported.collect())
             .with_finalized_features(finalized.collect())
             .with_finalized_features_epoch(cluster.end().0)
     }
 }
 
-fn listed(error: i16) -> ApiVersionsResponse {
+fn listed(call: &Call, error: i16) -> ApiVersionsResponse {
     let keys = TABLE.iter().map(|api| {
+        let first = *api.versions(call.config().legacy_clients).start();
         ApiVersion::default()
             .with_api_key(api.key)
-            .with_min_version(api.advertised_from)
+            .with_min_version(first.min(api.advertised_from))
             .with_max_version(api.max)
     });
     ApiVersionsResponse::default().with_error_code(error).with_api_keys(keys.collect())

@@ -6,16 +6,14 @@
 use std::collections::HashSet;
 
 use kraft_config::effective::Source;
-use kraft_model::ErrorCode;
-use kraft_model::metadata::config::{HIDDEN_TOPIC_KEYS, Kind, TOPIC_KEYS, without_effect};
-use kraft_model::metadata::{Refusal, ResourceKind};
-use proto_kafka::messages::create_topics_request::CreatableTopic;
-use proto_kafka::messages::create_topics_response::CreatableTopicConfigs;
-use proto_kafka::messages::describe_configs_request::DescribeConfigsResource;
-use proto_kafka::messages::describe_configs_response::{
-    DescribeConfigsResourceResult, DescribeConfigsResult, DescribeConfigsSynonym,
+use kraft_messages::{
+    CreatableTopic, CreatableTopicConfigs, DescribeConfigsRequest, DescribeConfigsResource,
+    DescribeConfigsResourceResult, DescribeConfigsResponse, DescribeConfigsResult,
+    DescribeConfigsSynonym,
 };
-use proto_kafka::messages::{DescribeConfigsRequest, DescribeConfigsResponse};
+use kraft_model::ErrorCode;
+use kraft_model::metadata::config::{Kind, without_effect};
+use kraft_model::metadata::{Refusal, ResourceKind};
 
 use super::described_keys::{self, Described, Wanted};
 use super::repeats::{ECHOED, limit_repeats};
@@ -47,8 +45,8 @@ pub(super) fn of_created_topic(
     let effective = cluster.configs(&created);
     let own =
         |key: &str| created.configs.iter().rfind(|it| it.name.as_str() == key)?.value.as_deref();
-    let internal = HIDDEN_TOPIC_KEYS.iter().filter(|key| own(key.name).is_some());
-    let configs = TOPIC_KEYS.iter().chain(internal).map(|key| {
+    let keys = described_keys::topic_keys(effective, |key| own(key.name).is_some());
+    let configs = keys.map(|key| {
         let (value, source) = match own(key.name) {
             Some(value) => (Some(value.to_owned()), Source::Topic),
             None => {
@@ -66,6 +64,7 @@ pub(super) fn of_created_topic(
 
 impl Api for DescribeConfigsRequest {
     const SERVED: Versions = 1..=4;
+    const LEGACY_FROM: i16 = 0;
 
     fn drop_repeats(&mut self) {
         limit_repeats(&mut self.resources, |one| (one.resource_type, one.resource_name.clone()));
@@ -129,6 +128,7 @@ fn describe(call: &Call, resource: &DescribeConfigsResource) -> Result<Vec<Descr
     }
 }
 
+/// `is_default` of version 0 stays false, as in Kafka 3.9.
 fn entry(request: &DescribeConfigsRequest, key: Described) -> DescribeConfigsResourceResult {
     let is_secret = key.kind.is_none_or(|kind| kind == Kind::Secret);
     let shown = |value: &str| (!is_secret).then(|| string(value));

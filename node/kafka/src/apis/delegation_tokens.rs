@@ -1,12 +1,12 @@
 //! The APIs of delegation tokens (KIP-48), which answer like a Kafka without `delegation.token.secret.key`. Tools guess a
 //! broker's release from the first API that it lacks.
 
-use kraft_model::ErrorCode;
-use proto_kafka::messages::{
+use kraft_messages::{
     CreateDelegationTokenRequest, CreateDelegationTokenResponse, DescribeDelegationTokenRequest,
     DescribeDelegationTokenResponse, ExpireDelegationTokenRequest, ExpireDelegationTokenResponse,
     RenewDelegationTokenRequest, RenewDelegationTokenResponse,
 };
+use kraft_model::ErrorCode;
 
 use super::wire::string;
 use super::{Api, Call, Versions};
@@ -28,6 +28,7 @@ fn no_time(call: &Call) -> i64 {
 
 impl Api for CreateDelegationTokenRequest {
     const SERVED: Versions = 1..=3;
+    const LEGACY_FROM: i16 = 0;
 
     async fn answer(self, call: &Call) -> CreateDelegationTokenResponse {
         let requester = (string("User"), string(call.user()));
@@ -50,6 +51,7 @@ impl Api for CreateDelegationTokenRequest {
 
 impl Api for RenewDelegationTokenRequest {
     const SERVED: Versions = 1..=2;
+    const LEGACY_FROM: i16 = 0;
 
     async fn answer(self, call: &Call) -> RenewDelegationTokenResponse {
         RenewDelegationTokenResponse::default()
@@ -60,6 +62,7 @@ impl Api for RenewDelegationTokenRequest {
 
 impl Api for ExpireDelegationTokenRequest {
     const SERVED: Versions = 1..=2;
+    const LEGACY_FROM: i16 = 0;
 
     async fn answer(self, call: &Call) -> ExpireDelegationTokenResponse {
         ExpireDelegationTokenResponse::default()
@@ -70,6 +73,7 @@ impl Api for ExpireDelegationTokenRequest {
 
 impl Api for DescribeDelegationTokenRequest {
     const SERVED: Versions = 1..=3;
+    const LEGACY_FROM: i16 = 0;
 
     async fn answer(self, call: &Call) -> DescribeDelegationTokenResponse {
         DescribeDelegationTokenResponse::default().with_error_code(refusal(call))

@@ -2,10 +2,9 @@
 
 use std::collections::{HashMap, HashSet};
 
+use kraft_messages::{DeletableTopicResult, DeleteTopicsRequest, DeleteTopicsResponse};
 use kraft_model::metadata::{Refusal, TopicRef};
 use kraft_model::{ErrorCode, TopicId};
-use proto_kafka::messages::delete_topics_response::DeletableTopicResult;
-use proto_kafka::messages::{DeleteTopicsRequest, DeleteTopicsResponse};
 
 use super::repeats::{keep_first, repeated};
 use super::wire::{named_twice, outcome, timeout, topic_id, topic_name, wire_id};
@@ -14,6 +13,7 @@ use crate::call::AboveQuota;
 
 impl Api for DeleteTopicsRequest {
     const SERVED: Versions = 1..=6;
+    const LEGACY_FROM: i16 = 0;
     const FOR_CONTROLLER: bool = true;
 
     async fn answer(self, call: &Call) -> DeleteTopicsResponse {

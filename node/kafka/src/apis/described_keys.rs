@@ -5,8 +5,9 @@ use kraft_config::is_secret;
 use kraft_model::metadata::ResourceKind;
 use kraft_model::metadata::config::unused::{self, ALTERABLE};
 use kraft_model::metadata::config::{
-    Change, DESCRIBED, HIDDEN_TOPIC_KEYS, Kind, MIN_ISR_OF_ONE_IS_CHOSEN, ResourceKey, TOPIC_KEYS,
-    TopicKey, is_foreign, listener_key, node_key, node_keys, resource_keys, without_effect,
+    Change, DESCRIBED, HIDDEN_TOPIC_KEYS, Kind, MIN_ISR_OF_ONE_IS_CHOSEN, REMOVED_TOPIC_KEYS,
+    ResourceKey, TOPIC_KEYS, TopicKey, is_foreign, listener_key, node_key, node_keys,
+    resource_keys, without_effect,
 };
 
 /// A place that sets a key: the name that it uses, the value, and the number of the source.
@@ -33,10 +34,19 @@ pub(super) struct Described {
 /// Selects keys by their names.
 pub(super) type Wanted<'a> = &'a dyn Fn(&str) -> bool;
 
+/// The keys that the description of a topic has. Some are there only if the topic sets them.
+pub(super) fn topic_keys(
+    configs: Effective<'_>,
+    is_set: impl Fn(&TopicKey) -> bool + Copy,
+) -> impl Iterator<Item = &'static TopicKey> {
+    let legacy_clients = configs.config.legacy_clients;
+    let removed = REMOVED_TOPIC_KEYS.iter().filter(move |key| legacy_clients || is_set(key));
+    TOPIC_KEYS.iter().chain(removed).chain(HIDDEN_TOPIC_KEYS.iter().filter(move |key| is_set(key)))
+}
+
 pub(super) fn of_topic(configs: Effective<'_>, topic: &str, wanted: Wanted<'_>) -> Vec<Described> {
     let own = |key: &TopicKey| configs.image.config(ResourceKind::Topic, topic, key.name);
-    let internal = HIDDEN_TOPIC_KEYS.iter().filter(|key| own(key).is_some());
-    let keys = TOPIC_KEYS.iter().chain(internal).filter(|key| wanted(key.name));
+    let keys = topic_keys(configs, |key| own(key).is_some()).filter(|key| wanted(key.name));
     let describe = |key: &TopicKey| {
         let (name, value) =
             (key.name.to_owned(), key.kind.normal(&configs.topic_value(topic, key.name)));

@@ -12,6 +12,9 @@ use kraft_messages::{
     ListOffsetsTopicResponse,
 };
 
+/// The result of a search that finds no record.
+const NO_OFFSET: i64 = -1;
+
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 const MAX_TIMESTAMP: i64 = -3;
@@ -31,6 +34,7 @@ const PENDING_UPLOAD_VERSION: i16 = 11;
 
 impl Api for ListOffsetsRequest {
     const SERVED: Versions = 1..=11;
+    const LEGACY_FROM: i16 = 0;
 
     async fn answer(mut self, call: &Call) -> ListOffsetsResponse {
         let repeated = keep_last_partitions(
@@ -48,6 +52,7 @@ impl Api for ListOffsetsRequest {
                 let is_repeated = repeated.is_some_and(|it| it.contains(&wanted.partition_index));
                 let listed = match found {
                     Err(denied @ ErrorCode::TopicAuthorizationFailed) => Err(denied),
+                    _ if call.version == 0 => return answer_with_list(call, found, wanted).await,
                     _ if is_repeated => Err(ErrorCode::InvalidRequest),
                     _ => list(call, found, wanted, committed_only).await,
                 };
@@ -92,6 +97,47 @@ async fn list(
         }
         _ => listed,
     })
+}
+
+/// Version 0 lists the log's end and the starts of its segments, the newest first, as far as they
+/// were written before the time. Here a log counts as one segment.
+async fn answer_with_list(
+    call: &Call,
+    topic: Result<Granted<&Topic>, ErrorCode>,
+    wanted: &ListOffsetsPartition,
+) -> ListOffsetsPartitionResponse {
+    let answer =
+        ListOffsetsPartitionResponse::default().with_partition_index(wanted.partition_index);
+    match ends_before(call, topic, wanted).await {
+        Ok(offsets) => answer.with_old_style_offsets(offsets),
+        Err(error) => answer.with_error_code(error.code()),
+    }
+}
+
+async fn ends_before(
+    call: &Call,
+    topic: Result<Granted<&Topic>, ErrorCode>,
+    wanted: &ListOffsetsPartition,
+) -> Result<Vec<i64>, ErrorCode> {
+    let partition = topic?.partition(wanted.partition_index)?;
+    let offset = async |query| call.list_offset(partition, None, query).await.map(|at| at.offset);
+    let ends: &[ListOffset] = match wanted.timestamp {
+        time if time == LATEST || time >= call.now_ms() => {
+            &[ListOffset::Latest, ListOffset::Earliest]
+        }
+        EARLIEST => &[ListOffset::Earliest],
+        ..EARLIEST => return Err(ErrorCode::UnsupportedVersion),
+        time => match offset(ListOffset::Timestamp(time)).await? {
+            NO_OFFSET => &[ListOffset::Earliest],
+            _ => &[],
+        },
+    };
+    let mut offsets = Vec::new();
+    for &end in ends.iter().take(usize::try_from(wanted.max_num_offsets).unwrap_or(0)) {
+        offsets.push(offset(end).await?);
+    }
+    offsets.dedup();
+    Ok(offsets)
 }
 
 fn answer(

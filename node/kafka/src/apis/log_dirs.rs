@@ -4,16 +4,13 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use kraft_base::partitions::{LogDirInfo, Trouble};
 use kraft_model::{ErrorCode, TopicId, TopicPartition};
-use proto_kafka::messages::alter_replica_log_dirs_response::{
-    AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult,
-};
-use proto_kafka::messages::{AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse};
 
 use super::wire::{NONE, PARTITION_BYTES, error_code, string, topic_name};
 use super::{Api, Call, Operation, Versions};
 use kraft_messages::{
-    DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResponse,
-    DescribeLogDirsResult, DescribeLogDirsTopic, TroubleEntry,
+    AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult, AlterReplicaLogDirsRequest,
+    AlterReplicaLogDirsResponse, DescribeLogDirsPartition, DescribeLogDirsRequest,
+    DescribeLogDirsResponse, DescribeLogDirsResult, DescribeLogDirsTopic, TroubleEntry,
 };
 
 /// Topics by name with the partitions that were asked for; `None`: all.
@@ -21,6 +18,7 @@ type Wanted = Option<BTreeMap<String, BTreeSet<i32>>>;
 
 impl Api for DescribeLogDirsRequest {
     const SERVED: Versions = 1..=5;
+    const LEGACY_FROM: i16 = 0;
 
     fn answer_bytes(&self, call: &Call) -> usize {
         call.cluster().partition_count() * PARTITION_BYTES
@@ -124,6 +122,7 @@ fn describe<'a>(
 /// one when it rolls a reassignment back.
 impl Api for AlterReplicaLogDirsRequest {
     const SERVED: Versions = 1..=2;
+    const LEGACY_FROM: i16 = 0;
 
     async fn answer(self, call: &Call) -> AlterReplicaLogDirsResponse {
         let granted = call.authorize_cluster(Operation::Alter);

@@ -57,6 +57,8 @@ mod voters;
 mod wire;
 mod write_txn_markers;
 
+use std::ops::RangeInclusive;
+
 use bytes::Bytes;
 use proto_kafka::error::ProtoError;
 use proto_kafka::messages::*;
@@ -68,10 +70,13 @@ use super::call::Call;
 use super::schema::Schema;
 use super::shapes;
 use kraft_messages::{
-    AddRaftVoterRequest, DescribeLogDirsRequest, DescribeShareGroupOffsetsRequest,
-    ListOffsetsRequest, OffsetCommitRequest, OffsetFetchRequest, ShareAcknowledgeRequest,
-    ShareFetchRequest, StreamsGroupDescribeRequest, StreamsGroupHeartbeatRequest,
-    WriteTxnMarkersRequest,
+    AddRaftVoterRequest, AlterReplicaLogDirsRequest, CreateAclsRequest,
+    CreateDelegationTokenRequest, CreateTopicsRequest, DeleteAclsRequest, DeleteTopicsRequest,
+    DescribeAclsRequest, DescribeConfigsRequest, DescribeDelegationTokenRequest,
+    DescribeLogDirsRequest, DescribeShareGroupOffsetsRequest, ExpireDelegationTokenRequest,
+    ListOffsetsRequest, OffsetCommitRequest, OffsetFetchRequest, OffsetForLeaderEpochRequest,
+    RenewDelegationTokenRequest, ShareAcknowledgeRequest, ShareFetchRequest,
+    StreamsGroupDescribeRequest, StreamsGroupHeartbeatRequest, WriteTxnMarkersRequest,
 };
 
 /// An API without its type.
@@ -82,6 +87,8 @@ pub struct Row {
     pub min: i16,
     pub max: i16,
     pub advertised_from: i16,
+    /// The first version with `legacy.clients.enable`.
+    pub legacy_from: i16,
     pub is_for_controller: bool,
     pub needs_client_id: bool,
     pub schema: Schema,
@@ -94,10 +101,17 @@ impl Row {
             min: *A::SERVED.start(),
             max: *A::SERVED.end(),
             advertised_from: A::ADVERTISED_FROM,
+            legacy_from: A::LEGACY_FROM,
             is_for_controller: A::FOR_CONTROLLER,
             needs_client_id: A::NEEDS_CLIENT_ID,
             schema: shapes::of(A::KEY),
         }
+    }
+
+    /// The versions that a broker serves with this value of `legacy.clients.enable`.
+    pub fn versions(&self, legacy_clients: bool) -> RangeInclusive<i16> {
+        let first = if legacy_clients { self.legacy_from } else { self.min };
+        first..=self.max
     }
 }
 

@@ -26,6 +26,10 @@ pub(super) type IndexInCommit = Result<usize, ErrorCode>;
 /// The first version with the ids of topics instead of their names (KIP-848).
 pub(super) const TOPIC_IDS_VERSION: i16 = 10;
 
+/// In this version of OffsetCommit and OffsetFetch the offsets are in ZooKeeper. Kafka 3 refuses
+/// it, too, if it runs without one.
+pub(super) const ZOOKEEPER_VERSION: i16 = 0;
+
 /// The error code of a partition. If the coordinator has refused the whole request, that is the outcome of each.
 pub(super) fn code_at(place: IndexInCommit, answer: &Result<Vec<Outcome>, ErrorCode>) -> i16 {
     let outcome = place.and_then(|place| match answer {
@@ -75,11 +79,13 @@ impl Commits {
 
 impl Api for OffsetCommitRequest {
     const SERVED: Versions = 2..=10;
+    const LEGACY_FROM: i16 = 0;
 
     async fn answer(self, call: &Call) -> OffsetCommitResponse {
         let group = call.authorize_group(Operation::Read, &self.group_id);
         let (checked, offsets) = check(call, group, &self.topics);
         let committed = match group {
+            _ if call.version == ZOOKEEPER_VERSION => Err(ErrorCode::UnsupportedVersion),
             Ok(group) if !offsets.is_empty() => {
                 let request = CommitOffsets {
                     accepted: call.connection_number(),

@@ -4,7 +4,7 @@ use kraft_model::group::{Caller, Committed, FetchOffsets, FetchedOffset, TopicTo
 use kraft_model::{ErrorCode, TopicId};
 use proto_kafka::protocol::StrBytes;
 
-use super::offset_commit::TOPIC_IDS_VERSION;
+use super::offset_commit::{TOPIC_IDS_VERSION, ZOOKEEPER_VERSION};
 use super::repeats::{limit_partition_repeats, limit_repeats};
 use super::wire::{NONE, UNKNOWN_GROUP_BYTES, in_order, topic_id, topic_name, wire_id};
 use super::{Api, Call, Operation, Resource, Versions};
@@ -24,6 +24,7 @@ type Topic = (String, TopicId, Vec<(i32, Result<Option<Committed>, ErrorCode>)>)
 
 impl Api for OffsetFetchRequest {
     const SERVED: Versions = 1..=10;
+    const LEGACY_FROM: i16 = 0;
 
     fn drop_repeats(&mut self) {
         if let Some(topics) = &mut self.topics {
@@ -93,6 +94,9 @@ async fn fetch(
     require_stable: bool,
 ) -> Result<Vec<Topic>, ErrorCode> {
     let granted = call.authorize_group(Operation::Describe, &group.group_id)?;
+    if call.version == ZOOKEEPER_VERSION {
+        return Err(ErrorCode::UnsupportedVersion);
+    }
     let may_see = |topic: &str| call.may(Operation::Describe, Resource::Topic(topic));
     let (cluster, named) = (call.cluster(), group.topics.as_deref());
     let (mut seen, mut hidden) = (Vec::new(), Vec::new());
@@ -149,7 +153,7 @@ fn failed(topic: &OffsetFetchRequestTopics, error: ErrorCode) -> Topic {
     (topic.name.to_string(), topic_id(topic.topic_id), partitions.collect())
 }
 
-/// The error of a group in the oldest version, which has errors of partitions only.
+/// The error of a group in the oldest versions, which have errors of partitions only.
 fn refused(group: &OffsetFetchRequestGroup, error: ErrorCode) -> Vec<Topic> {
     group.topics.iter().flatten().map(|topic| failed(topic, error)).collect()
 }

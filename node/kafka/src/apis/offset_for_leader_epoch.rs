@@ -1,13 +1,12 @@
 //! OffsetForLeaderEpoch: where an epoch ends, for a client that checks whether its position was
 //! truncated away (KIP-320).
 
+use kraft_messages::{
+    EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
+    OffsetForLeaderPartition, OffsetForLeaderTopicResult,
+};
 use kraft_model::metadata::Topic;
 use kraft_model::{EpochEnd, ErrorCode, LeaderEpoch, Offset};
-use proto_kafka::messages::offset_for_leader_epoch_request::OffsetForLeaderPartition;
-use proto_kafka::messages::offset_for_leader_epoch_response::{
-    EpochEndOffset, OffsetForLeaderTopicResult,
-};
-use proto_kafka::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
 use super::repeats::limit_partition_repeats;
 use super::wire::{current_epoch, in_order};
@@ -17,6 +16,7 @@ const NO_END: EpochEnd = EpochEnd { epoch: -1, end: Offset(-1) };
 
 impl Api for OffsetForLeaderEpochRequest {
     const SERVED: Versions = 2..=4;
+    const LEGACY_FROM: i16 = 0;
 
     fn drop_repeats(&mut self) {
         limit_partition_repeats(

@@ -2,18 +2,18 @@
 
 use std::collections::BTreeMap;
 
+use bytes::Bytes;
+use kraft_messages::{
+    CreatableTopic, CreatableTopicConfig, CreatableTopicResult, CreateTopicsRequest,
+    CreateTopicsResponse,
+};
 use kraft_model::metadata::{
     CreatePartitions, METADATA_TOPIC, NewTopic, Refusal, ResourceKind, TopicCreated,
 };
 use kraft_model::{ErrorCode, NodeId};
 use proto_kafka::messages::create_partitions_request::CreatePartitionsTopic;
 use proto_kafka::messages::create_partitions_response::CreatePartitionsTopicResult;
-use proto_kafka::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
-use proto_kafka::messages::create_topics_response::CreatableTopicResult;
-use proto_kafka::messages::{
-    BrokerId, CreatePartitionsRequest, CreatePartitionsResponse, CreateTopicsRequest,
-    CreateTopicsResponse,
-};
+use proto_kafka::messages::{BrokerId, CreatePartitionsRequest, CreatePartitionsResponse};
 
 use super::configs::{self, PLAIN_CONFIGURATION};
 use super::repeats::{keep_first, repeated};
@@ -25,9 +25,12 @@ use crate::call::{AboveQuota, no_result};
 
 /// The first version that returns the new topic's partition count, replication factor and configuration (KIP-525).
 const SHAPE_VERSION: i16 = 5;
+/// The tag of the field `TopicConfigErrorCode`, which says why a response lacks these.
+const CONFIG_ERROR_TAG: usize = 0;
 
 impl Api for CreateTopicsRequest {
     const SERVED: Versions = 2..=7;
+    const LEGACY_FROM: i16 = 0;
     const FOR_CONTROLLER: bool = true;
 
     fn answer_bytes(&self, _call: &Call) -> usize {
@@ -166,7 +169,10 @@ fn created(
             .with_num_partitions(created.partitions)
             .with_replication_factor(created.replication_factor)
             .with_configs(Some(configs::of_created_topic(call, granted.with(topic)))),
-        Err(denied) => answer.with_topic_config_error_code(denied.code()),
+        Err(denied) => {
+            let code = Bytes::copy_from_slice(&denied.code().to_be_bytes());
+            CreatableTopicResult { extension: Some((CONFIG_ERROR_TAG, code)), ..answer }
+        }
     }
 }
 

@@ -15,6 +15,7 @@ use kraft_messages::{
 
 impl Api for WriteTxnMarkersRequest {
     const SERVED: Versions = 1..=2;
+    const LEGACY_FROM: i16 = 0;
 
     /// T19: the response comes when each partition has its result.
     async fn answer(self, call: &Call) -> WriteTxnMarkersResponse {

@@ -130,6 +130,11 @@ impl Context {
         }
     }
 
+    /// `legacy.clients.enable`
+    pub fn serves_legacy_clients(&self) -> bool {
+        self.backend.config().legacy_clients
+    }
+
     /// Finds the quotas for the next request.
     pub fn select_quotas(&self, client_id: &[u8]) {
         self.throttle.select(&self.backend.image(), &self.client.principal, client_id);

@@ -126,6 +126,21 @@ fn topics_above_the_mutation_quota_are_refused_if_the_client_knows_the_error() {
 }
 
 #[test]
+fn the_mutation_quota_holds_for_the_legacy_versions() {
+    run(async {
+        let backend = FakeBackend::with_legacy_clients();
+        backend.set_quota(EACH_USER, QuotaKind::Mutation, 0.1);
+        for (topic, version, error) in [("a", 0, 0), ("b", 0, TIMED_OUT), ("b", 1, TIMED_OUT)] {
+            let new = kraft_messages::CreatableTopic::default().with_name(name(topic));
+            let topics = vec![new.with_num_partitions(20).with_replication_factor(1)];
+            let request = kraft_messages::CreateTopicsRequest::default().with_topics(topics);
+            let answer = Client::connect(&backend).call(&request, version).await;
+            assert_eq!(answer.topics[0].error_code, error, "{topic} in version {version}");
+        }
+    });
+}
+
+#[test]
 fn quotas_are_altered_and_described_with_one_notation_of_an_address() {
     use alter_client_quotas_request::{EntityData, EntryData, OpData};
     let entry = |(of, name, key)| {

@@ -27,7 +27,7 @@ pub trait Visit {
 
 pub fn every_version(visit: &mut impl Visit) {
     for api in TABLE {
-        for version in api.min..=api.max {
+        for version in api.versions(true) {
             let mut body = filled(api, version);
             let made = decode(api.key, version, &mut body, Made(visit, version));
             made.unwrap_or_else(|error| panic!("{} {version}: {error}", api.schema.name));

@@ -1,7 +1,7 @@
 //! Every advertised version of every API is supported and gets a response in the same version.
 
 use kraft_model::quota::QuotaKind;
-use kraft_protocol::decode_request;
+use kraft_protocol::{ConnectionError, TABLE, decode_request};
 use proto_kafka::messages::{ApiVersionsRequest, ApiVersionsResponse, ResponseHeader};
 use proto_kafka::protocol::{Decodable, Request};
 use std::future::Future;
@@ -10,7 +10,7 @@ use tokio::io::AsyncWriteExt;
 
 use crate::client::{Client, encoded, framed, run};
 use crate::fake::FakeBackend;
-use crate::samples::{Sample, TOPIC, Visit, every_version};
+use crate::samples::{Sample, TOPIC, Visit, every_version, filled};
 
 type Calls = Vec<Box<dyn FnOnce(FakeBackend) -> Pin<Box<dyn Future<Output = ()>>>>>;
 
@@ -37,7 +37,7 @@ fn every_version_of_every_api_is_answered_in_the_form_of_that_version() {
         let mut calls = Collect::default();
         every_version(&mut calls);
         for call in calls.0 {
-            let backend = FakeBackend::new();
+            let backend = FakeBackend::with_legacy_clients();
             backend.add_topic(TOPIC, 3);
             // Old versions have no field for the throttle time.
             backend.set_quota(("user", None), QuotaKind::Request, 1e-9);
@@ -52,7 +52,7 @@ fn every_version_is_answered_when_no_controller_is_up_and_nothing_exists() {
         let mut calls = Collect::default();
         every_version(&mut calls);
         for call in calls.0 {
-            let backend = FakeBackend::new();
+            let backend = FakeBackend::with_legacy_clients();
             backend.lose_controller();
             call(backend).await;
         }
@@ -108,6 +108,52 @@ fn produce_is_advertised_from_0_and_features_with_a_minimum_of_0_only_from_versi
             assert_eq!(names.contains(&"transaction.version"), version == 4, "version {version}");
             let metadata = &response.finalized_features[0];
             assert_eq!((&*metadata.name, metadata.max_version_level), ("metadata.version", 25));
+        }
+    });
+}
+
+/// The error with which a broker closes the connection for a request of this version.
+async fn refusal(backend: &FakeBackend, api: &kraft_protocol::Row, version: i16) -> String {
+    let mut client = Client::connect(backend);
+    let header = [api.key.to_be_bytes(), version.to_be_bytes(), [0, 0], [0, 1], [0, 0]].concat();
+    let request = framed(&[&header[..], &filled(api, version)].concat());
+    client.stream.write_all(&request).await.expect("taken");
+    assert_eq!(client.frame().await, None, "{} {version}", api.schema.name);
+    match client.end().await {
+        Err(ConnectionError::Request(error)) => error.to_string(),
+        other => panic!("{} {version}: {other:?}", api.schema.name),
+    }
+}
+
+#[test]
+fn a_legacy_version_is_advertised_only_with_its_key_and_its_refusal_names_the_key() {
+    run(async {
+        let (plain, legacy) = (FakeBackend::new(), FakeBackend::with_legacy_clients());
+        let request = ApiVersionsRequest::sample(4);
+        let without = Client::connect(&plain).call(&request, 4).await.api_keys;
+        let with = Client::connect(&legacy).call(&request, 4).await.api_keys;
+        let mut restored = 0;
+        for (api, (without, with)) in TABLE.iter().zip(without.iter().zip(&with)) {
+            for version in with.min_version..without.min_version {
+                let why = refusal(&plain, api, version).await;
+                assert!(why.contains("legacy.clients.enable=true"), "{why}");
+                restored += 1;
+            }
+        }
+        assert_eq!(restored, 20);
+    });
+}
+
+#[test]
+fn the_versions_with_old_record_formats_are_always_refused_with_that_cause() {
+    run(async {
+        for backend in [FakeBackend::new(), FakeBackend::with_legacy_clients()] {
+            for api in TABLE.iter().filter(|api| ["Produce", "Fetch"].contains(&api.schema.name)) {
+                for version in 0..api.min {
+                    let why = refusal(&backend, api, version).await;
+                    assert!(why.contains("record formats") && !why.contains("legacy"), "{why}");
+                }
+            }
         }
     });
 }

@@ -119,7 +119,7 @@ mod tests {
     use std::sync::Arc;
 
     use kraft_model::metadata::ResourceKind;
-    use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, TOPIC_KEYS};
+    use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, REMOVED_TOPIC_KEYS, TOPIC_KEYS};
 
     use kraft_model::NodeId;
 
@@ -161,7 +161,11 @@ mod tests {
         };
         Settings::read(FlushPolicy::PageCache, ask);
         TopicRules::read(ask);
-        let used = TOPIC_KEYS.iter().filter(|key| key.unused.is_none()).map(|key| key.name);
+        let used = TOPIC_KEYS
+            .iter()
+            .chain(REMOVED_TOPIC_KEYS)
+            .filter(|key| key.unused.is_none())
+            .map(|key| key.name);
         assert_eq!(
             asked.into_inner(),
             used.chain(kraft_model::metadata::config::HIDDEN_TOPIC_KEYS.iter().map(|key| key.name))

@@ -17,6 +17,7 @@ use std::io::IoSlice;
 use std::time::Duration;
 
 use bytes::{Buf, Bytes};
+use kraft_base::audit::TEXT_BYTES;
 use kraft_base::faults::{Faults, FaultyApi, HeldApi};
 use kraft_base::partitions::{FetchRead, FileRanges, ProduceItem, ProduceOrder, Produced};
 use kraft_base::tap::{Event, Exchange, NamedPartition, Offer, Read, Sender, TapKind, Taps, group};
@@ -45,10 +46,11 @@ impl Context {
         self.tap(TapKind::Conduct).or_else(|| self.tap(TapKind::Exchanges)).is_some()
     }
 
-    pub(crate) fn observe_refused_version(&self, api: &str, why: &dyn Display) {
+    pub(crate) fn observe_refused_version(&self, client_id: &[u8], api: &str, why: &dyn Display) {
         if let Some(tap) = self.tap(TapKind::Conduct) {
             let event = Event::VersionRefused { api: api.to_owned(), why: why.to_string() };
-            tap.note(Sender { connection: self.origin.number, client: "" }, &event);
+            let client = &String::from_utf8_lossy(&client_id[..client_id.len().min(TEXT_BYTES)]);
+            tap.note(Sender { connection: self.origin.number, client }, &event);
         }
     }
 

@@ -142,7 +142,7 @@ fn each_request_is_read_exactly_to_its_end_and_shows_no_bytes() {
     for row in TABLE {
         let api = row.schema.name;
         assert!(schemas::message(api, true).is_some(), "{api}");
-        for version in row.min..=row.max {
+        for version in row.versions(true) {
             let body = row.schema.generate(version, &mut Full);
             let fields = shown(api, version, false, vec![&body]).fields;
             assert!(!fields.ends_with("...") && !fields.contains("secret"), "{api} {fields}");

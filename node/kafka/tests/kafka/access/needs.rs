@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 
 use bytes::Bytes;
+use kraft_messages::{
+    CreateTopicsRequest, DeleteTopicsRequest, DescribeConfigsRequest, OffsetFetchRequest,
+};
 use kraft_protocol::{Api, Row, TABLE, Visitor, decode};
 use proto_kafka::messages::*;
 use proto_kafka::protocol::{Decodable, HeaderVersion, Request};
@@ -59,7 +62,11 @@ fn need(row: &'static str, special: &mut BTreeMap<&str, Requests>) -> Need {
         decode(api.key, api.max, &mut filled(api, api.max), Generated).expect("a request")
     });
     let first = requests.frames[0].0;
-    let served = if first == api.max { first.to_string() } else { format!("{first}-{}", api.max) };
+    let range = |from, to| if from == to { format!("{from}") } else { format!("{from}-{to}") };
+    let mut served = range(first.max(api.min), api.max);
+    if first < api.min {
+        served += &format!(", legacy {}", range(first, api.min - 1));
+    }
     assert_eq!((key, versions), (&*api.key.to_string(), &*served), "key and versions of {form}");
     Need { api, permissions, requests }
 }
@@ -81,7 +88,7 @@ fn sampled<R: Sample + Request<Response: Debug>>() -> Requests {
 
 fn edited<R: Request<Response: Debug>>(edit: fn(&mut R, i16)) -> Requests {
     let api = TABLE.iter().find(|api| api.key == R::KEY).expect("a served API");
-    let frames = (api.min..=api.max).map(|version| {
+    let frames = api.versions(true).map(|version| {
         let mut request = R::decode(&mut filled(api, version), version).expect("a request");
         edit(&mut request, version);
         (version, framed(&encoded(&request, version, 1)))
@@ -98,7 +105,7 @@ fn edited<R: Request<Response: Debug>>(edit: fn(&mut R, i16)) -> Requests {
 fn special_forms() -> BTreeMap<&'static str, Requests> {
     BTreeMap::from([
         ("AlterConfigs for a broker", edited::<AlterConfigsRequest>(|it, _| it.resources[0].resource_type = BROKER)),
-        ("CreateTopics", sampled::<CreateTopicsRequest>()),
+        ("CreateTopics", edited(with_new_topic)),
         ("DeleteTopics", edited::<DeleteTopicsRequest>(|it, _| it.topics.iter_mut().for_each(|it| it.topic_id = uuid::Uuid::nil()))),
         ("DeleteTopics for topic ids", edited::<DeleteTopicsRequest>(by_id).since(6)),
         ("DescribeConfigs for a broker", edited::<DescribeConfigsRequest>(|it, _| it.resources[0].resource_type = BROKER)),
@@ -116,6 +123,8 @@ fn special_forms() -> BTreeMap<&'static str, Requests> {
         ("Metadata", edited::<MetadataRequest>(|it, _| ask_for(it, TOPIC))),
         ("Metadata for topic ids", edited::<MetadataRequest>(ask_for_id).since(12)),
         ("Metadata for a topic that it creates", edited::<MetadataRequest>(|it, _| ask_for(it, "missing"))),
+        // Version 0 is refused before its topics are looked at.
+        ("OffsetFetch", edited::<OffsetFetchRequest>(|_, _| {}).since(1)),
         ("Produce", sampled::<ProduceRequest>()),
         ("Produce for a transaction", edited::<ProduceRequest>(transactional)),
         ("ShareAcknowledge", edited::<kraft_messages::ShareAcknowledgeRequest>(|it, _| it.share_session_epoch = 1)),
@@ -129,6 +138,12 @@ fn with_plain_topology(request: &mut kraft_messages::StreamsGroupHeartbeatReques
         it.source_topic_regex.clear();
         it.copartition_groups.clear();
     }
+}
+
+fn with_new_topic(request: &mut CreateTopicsRequest, _: i16) {
+    let topic = kraft_messages::CreatableTopic::default().with_name(name("new"));
+    request.topics = vec![topic.with_num_partitions(1).with_replication_factor(1)];
+    (request.timeout_ms, request.validate_only) = (1000, false);
 }
 
 fn by_id(request: &mut DeleteTopicsRequest, _: i16) {

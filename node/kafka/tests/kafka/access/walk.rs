@@ -40,7 +40,7 @@ fn expected_error(need: &Need, granted: &Permissions) -> Option<i16> {
 
 /// A broker that allows these operations, and records all questions.
 fn broker(granted: Permissions, asked: Rc<RefCell<Permissions>>) -> FakeBackend {
-    let backend = FakeBackend::new();
+    let backend = FakeBackend::with_legacy_clients();
     for topic in [TOPIC, OFFSETS_TOPIC, transaction::TRANSACTIONS_TOPIC] {
         backend.add_topic(topic, 3);
     }
@@ -85,8 +85,7 @@ async fn check(need: &Need, (version, frame): &(i16, Bytes), granted: Permission
     let mut client = Client::connect(&backend);
     client.stream.write_all(frame).await.expect("the server takes the request");
     let response = (need.requests.show)(client.frame().await.expect("a response"), *version);
-    // A topic is created even if its configuration is hidden.
-    let response = response.replace("topic_config_error_code", "").replace(',', " ");
+    let response = response.replace(',', " ");
     let mut errors = TYPES.into_iter().map(|(_, error)| error);
     let error = errors.find(|error| response.contains(&format!("error_code: {error} ")));
     let expected = expected_error(need, &granted);

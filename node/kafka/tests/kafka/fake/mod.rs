@@ -91,6 +91,10 @@ impl FakeBackend {
         FakeBackend::with_settings(&[])
     }
 
+    pub fn with_legacy_clients() -> FakeBackend {
+        FakeBackend::with_settings(&[("legacy.clients.enable", "true")])
+    }
+
     pub fn with_settings(settings: &[(&str, &str)]) -> FakeBackend {
         let dir = std::env::temp_dir();
         let config = NodeConfig::on_loopback(NODE, &dir, settings).expect("a legal configuration");
