@@ -1,11 +1,12 @@
 //! This module finds an application that makes a new producer for each record, by the number of
-//! connections that it closes after a single Produce request.
+//! connections that it closes after a single Produce request. It also counts the connections that
+//! brokers close for the version of a request.
 
 use std::collections::BTreeMap;
 
 use kraft_base::tap::Entry;
 
-use crate::findings::{Culprit, Evidence, Findings};
+use crate::findings::{Culprit, Evidence, Findings, Tally};
 use crate::kinds::Kind;
 use crate::report::Subject;
 use crate::room::Room;
@@ -16,11 +17,18 @@ pub(crate) const COMMANDS: &str = "kraft";
 /// Fewer connections with a single request are those of a few short tests.
 const FEWEST_SUSPICIOUS: i64 = 20;
 
-/// The connections on which records were written.
+/// The connections on which records were written, and the refused ones.
 #[derive(Default)]
 pub(crate) struct Connections {
     open: BTreeMap<u64, OpenConnection>,
     closed_by_client: BTreeMap<String, ClosedCounts>,
+    refused: BTreeMap<RefusedApi, Tally>,
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct RefusedApi {
+    client: String,
+    api: String,
 }
 
 #[derive(Default)]
@@ -56,7 +64,18 @@ impl Connections {
         counts.with_single_request += i64::from(closed.requests == 1);
     }
 
+    /// Notes a request whose version the broker lacks.
+    pub(crate) fn refused(&mut self, client: &str, api: &str, why: &str, room: &mut Room) {
+        let key = RefusedApi { client: without_serial_number(client), api: api.to_owned() };
+        if let Some(tally) = room.entry(&mut self.refused, &key) {
+            tally.add(1, Evidence { subject: Subject::Client, text: why.to_owned() });
+        }
+    }
+
     pub(crate) fn judge(&self, findings: &mut Findings) {
+        for (key, tally) in &self.refused {
+            findings.add_tally(Kind::RefusedVersion, Culprit::client(&key.client), tally);
+        }
         for (client, &ClosedCounts { all, with_single_request: single }) in &self.closed_by_client {
             if single >= FEWEST_SUSPICIOUS && 2 * single > all {
                 let text = format!("{single} of the {all} that have produced");

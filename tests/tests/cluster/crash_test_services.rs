@@ -7,6 +7,7 @@ use std::net::TcpListener;
 use kraft_tests::local::Local;
 
 use crate::crash_test::{LINES, WRITER, crash_test, outcome};
+use crate::legacy_clients::OLD_REQUEST;
 
 /// `post BODY` calls the HTTP service at `$API`, and fails unless that answers 200.
 const POST: &str = r#"
@@ -92,6 +93,11 @@ fn a_version_that_the_brokers_refuse_is_the_cause() {
         r"printf '\0\0\0\10\0\10\0\1\0\0\0\1' > /dev/tcp/$KRAFT_BROKER_HOST/$KRAFT_BROKER_PORT";
     let (code, printed) = with_script(LINES, &format!("{old_commit}; {WRITER}"));
     assert!(code == Some(1) && printed.contains("OffsetCommit version 1 is not"), "{printed}");
+    assert!(printed.contains("add --set legacy.clients.enable=true"), "{printed}");
+    // A client can do without this API, but this application cannot.
+    let (code, printed) = with_script(LINES, &format!("{OLD_REQUEST} || exit 1; {WRITER}"));
+    assert!(code == Some(1) && printed.contains("DeleteTopics version 0 is not"), "{printed}");
+    assert!(printed.contains("add --set legacy.clients.enable=true"), "{printed}");
 }
 
 #[test]

@@ -30,6 +30,7 @@ mod health_advice;
 mod joining;
 mod kafka_tools;
 mod kit;
+mod legacy_clients;
 mod lines;
 mod local_cluster;
 mod logins;

@@ -176,6 +176,8 @@ fn is_worth_reporting(finding: &ReportFinding, run: &Run, criteria: &Criteria) -
             !finding.subjects.iter().all(|subject| is_topic_of_results(subject, run, criteria))
         }
         ForeignCommit | SharedTransactionalId => false,
+        // The notes have it, or it has ended the test.
+        RefusedVersion => false,
         _ => true,
     }
 }

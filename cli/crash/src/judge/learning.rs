@@ -19,6 +19,8 @@ const ENOUGH_INPUT: usize = 100;
 /// The APIs on the way of a record of which old clients send versions that Kafka has dropped.
 const ESSENTIAL_APIS: [&str; 6] =
     ["Produce", "Fetch", "ListOffsets", "OffsetCommit", "OffsetFetch", "JoinGroup"];
+const REFUSED: &str = "the brokers refuse a request of the application";
+const VERSION_ADVICE: &str = "kraft has the versions of Apache Kafka 4. For a client of Kafka 2 or 3 add --set legacy.clients.enable=true. Or upgrade the client, or set its Kafka version to 2.1 or later";
 
 /// The numbers of records in the user's input.
 #[derive(Clone, Copy)]
@@ -37,15 +39,16 @@ impl Judge {
         input: InputSize,
         notes: &mut Vec<String>,
     ) -> Result<(), Failure> {
-        require_accepted_request(undisturbed)?;
-        self.require_work(undisturbed)?;
+        require_accepted_request(undisturbed)
+            .and_then(|()| self.require_work(undisturbed))
+            .map_err(|failure| undisturbed[0].with_refused_versions(failure))?;
         self.require_matching_id(undisturbed)?;
         self.baseline = self.baseline_of(undisturbed);
         self.profile = self.profile_of(undisturbed, input);
         self.require_calls()?;
 
         for why in undisturbed[0].activity.refused_versions.values() {
-            notes.push(format!("the brokers refuse a request of the application: {why}"));
+            notes.push(format!("{REFUSED}: {why}"));
         }
         if !self.profile.rejected_requests.is_empty() {
             let requests = counted(self.profile.rejected_requests.len(), "request");
@@ -295,9 +298,25 @@ impl Run {
         let mut refusals =
             ESSENTIAL_APIS.iter().filter_map(|api| self.activity.refused_versions.get(*api));
         let Some(why) = refusals.next() else { return Ok(()) };
-        Err(Failure::new("the brokers refuse a request of the application, and close its connection")
+        Err(Failure::new(format!("{REFUSED}, and close its connection"))
             .because(why)
-            .next("kraft has the versions of Apache Kafka 4. Upgrade the client, or set its Kafka version to 2.1 or later"))
+            .next(VERSION_ADVICE))
+    }
+
+    /// Adds the versions that the brokers have refused to a failure which they may have caused.
+    pub(crate) fn with_refused_versions(&self, failure: Failure) -> Failure {
+        if self.activity.refused_versions.is_empty() {
+            return failure;
+        }
+        let refusals = self.activity.refused_versions.values();
+        let mut reasons = Vec::from_iter(refusals.map(|why| format!("{REFUSED}: {why}")));
+        reasons.push(failure.reason().to_owned());
+        failure
+            .because(reasons.join(
+                "
+        ",
+            ))
+            .next(VERSION_ADVICE)
     }
 }
 

@@ -126,6 +126,7 @@ impl Observer {
                 self.schemas.misfits(kind, client, topic, *count, why, room);
             }
 
+            Event::VersionRefused { api, why } => self.connections.refused(client, api, why, room),
             Event::Closed => self.connection_closed(entry),
             Event::Fault(what) => self.fault(entry, what),
             Event::Injected(what) => self.recoveries.injected(node, what),
@@ -135,7 +136,6 @@ impl Observer {
             | Event::Acknowledged { .. }
             | Event::Exchange(_)
             | Event::Held { .. }
-            | Event::VersionRefused { .. }
             | Event::Ended { .. } => {}
         }
     }

@@ -194,6 +194,10 @@ impl<'a> Script<'a> {
 
     /// Explains why the application has never asked for the input.
     fn failure_to_read(&self) -> Failure {
+        self.trial.run.with_refused_versions(self.what_it_does_instead())
+    }
+
+    fn what_it_does_instead(&self) -> Failure {
         let trial = &self.trial;
         let listener = trial.feeder.caller.as_ref().and_then(|caller| caller.listener.as_ref());
         let mut why = match trial.copies.last_exit {
