@@ -7,8 +7,11 @@
 /// shell expands them as if in double quotes, and skips a key whose value is then empty.
 pub(crate) const DEFAULTS_DIR: &str = "/usr/lib/kraft/defaults";
 
-/// Kafka 4 limits a timestamp to one hour in the future (KIP-1030).
-pub(super) const BEFORE_KAFKA_4: &str = "log.message.timestamp.after.max.ms=9223372036854775807";
+/// Kafka 4 limits a timestamp to one hour in the future (KIP-1030), and has removed old
+/// request versions (KIP-896) and topic keys.
+pub(super) const BEFORE_KAFKA_4: &str = "
+log.message.timestamp.after.max.ms=9223372036854775807
+legacy.clients.enable=true";
 /// Kafka's sample of `server.properties` has these, and most images begin with that file.
 pub(super) const ONE_REPLICA: &str = "
 offsets.topic.replication.factor=1

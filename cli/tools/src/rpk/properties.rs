@@ -98,6 +98,8 @@ impl Properties {
     }
 
     pub(super) fn translate(&self, has_logins: bool, keys: &mut Keys) -> Result<(), Failure> {
+        // Redpanda serves the request versions that Kafka 4 has removed.
+        add(keys, "legacy.clients.enable", "true");
         for (name, key) in RENAMED {
             keys.extend(text(&self.0[name]).map(|value| (key.to_owned(), value)));
         }

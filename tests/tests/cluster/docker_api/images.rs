@@ -29,7 +29,7 @@ fn confluent_local_needs_only_listeners_and_survives_a_key_that_kafka_ignores() 
 }
 
 #[test]
-fn an_older_tag_accepts_any_timestamp_unless_the_user_sets_a_limit() {
+fn an_older_tag_serves_legacy_clients_and_accepts_any_timestamp_unless_the_user_sets_a_limit() {
     let docker = Docker::start(&[], None);
     let key = "message.timestamp.after.max.ms";
     let start = "bin/kafka-server-start.sh config/server.properties";
@@ -49,6 +49,8 @@ fn an_older_tag_accepts_any_timestamp_unless_the_user_sets_a_limit() {
         docker.wait_for_log(name, READY);
         let settings = docker.exec(name, TOPIC_SETTINGS);
         assert!(settings.contains(&format!(" {key}={limit} ")), "{name}: {settings}");
+        // Only legacy.clients.enable lists the keys of Kafka 3.
+        assert_eq!(settings.contains(" message.format.version="), tag == "3.9.0", "{name}");
     }
 }
 
