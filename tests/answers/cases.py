@@ -26,8 +26,10 @@ class Case:
 
 
 def selected(api, text):
-    """The versions that `3`, `3-8`, `3-`, `*` or `max` stands for."""
+    """The versions that `3`, `3-8`, `3-`, `*` or `max` stands for. `old` and `old:0-1` stand for those that Kafka 4 has removed."""
     known = versions(APIS[api]["versions"])
+    if text.startswith("old"):
+        known, text = versions(APIS[api]["legacy"]["versions"]), text.partition(":")[2] or "*"
     text = {"*": "0-", "max": str(known[-1])}.get(text, text)
     return [it for it in versions(text + "99" * text.endswith("-")) if it in known]
 

@@ -7,7 +7,7 @@ import re
 import tempfile
 
 from cases import written
-from harness import ApacheKafka, Kraft
+from harness import ApacheKafka, ApacheKafka3, Kraft
 from play import Play
 
 USERS = ["nobody", "viewer", "owner"]
@@ -35,6 +35,8 @@ QUEUES = {
     "group.streams.assignment.interval.ms": 0,
     "group.streams.initial.rebalance.delay.ms": 0,
 }
+# The stand-ins for Kafka 3 have these. Kafka 3.9 ignores the first, and has the second as its default.
+LEGACY = {"legacy.clients.enable": "true", "log.message.timestamp.after.max.ms": 2 ** 63 - 1}
 AUTHORIZER = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": "User:ANONYMOUS",
@@ -63,7 +65,8 @@ class Addresses:
 @contextlib.contextmanager
 def prepared(system, count, has_authorizer, more=()):
     """A running cluster of "kraft" or "kafka", after the cases of preparation.txt."""
-    kind, ids = {"kraft": Kraft, "kafka": ApacheKafka}[system], range(1, count + 1)
+    kafka = ApacheKafka3 if more == LEGACY else ApacheKafka
+    kind, ids = {"kraft": Kraft, "kafka": kafka}[system], range(1, count + 1)
     settings = SETTINGS | dict(more) | (AUTHORIZER if has_authorizer else {})
     listeners = ["PLAINTEXT", "CONTROLLER", *["LOGIN"] * has_authorizer]
     with (tempfile.TemporaryDirectory(dir="/dev/shm" if os.path.isdir("/dev/shm") else None) as folder,

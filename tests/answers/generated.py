@@ -4,7 +4,7 @@ import copy
 import re
 
 from cases import REQUEST, Case, parse, sections, selected, show
-from harness.protocol import APIS, default, versions
+from harness.protocol import APIS, default, definition, versions
 
 BITS = {"int8": 8, "int16": 16, "int32": 32, "int64": 64}
 # By the kind of name: an unknown one, illegal ones, and special ones.
@@ -81,17 +81,27 @@ class Template:
         self.before, self.after = lines[:at], lines[at + 1:]
         *_, self.api, wanted, body, _ = REQUEST.fullmatch(lines[at]).groups()
         self.request, self.versions = parse(body), selected(self.api, wanted)
+        self.has_legacy_versions, self.prefix = wanted == "*" and "legacy" in APIS[self.api], ""
+
+    def for_legacy_versions(self):
+        """The same for the versions that Kafka 4 has removed, without the fields that Kafka 3.9 lacks."""
+        old = copy.copy(self)
+        old.versions, old.prefix = selected(self.api, "old"), "old:"
+        names = {it["name"] for it in definition(self.api, 0)["request"]}
+        old.request = {name: it for name, it in self.request.items() if name in names}
+        return old
 
     def requests(self):
         """(description, request, versions, whether it touches what other cases touch)"""
         yield "as it is", self.request, self.versions, False
-        for path, text, value, found in mutations(APIS[self.api]["request"], self.request, (), self.versions):
+        fields = definition(self.api, self.versions[-1])["request"]
+        for path, text, value, found in mutations(fields, self.request, (), self.versions):
             text = ".".join(it for it in path if it != 0) + " " + text
             if found and not any(it.search(text) for it in self.skipped):
                 yield text, changed(self.request, path, value), found, value in SHARED
 
     def line(self, request, found):
-        return f"~{self.api} {found[0]}-{found[-1]} {show(request)}"
+        return f"~{self.api} {self.prefix}{found[0]}-{found[-1]} {show(request)}"
 
     def together(self, title, before=(), instead=lambda line: line):
         """One case for all requests, which change nothing."""
@@ -110,8 +120,12 @@ def templates():
     return [Template(*it) for it in sections("templates.txt")]
 
 
-def on_one_node():
-    for it in templates():
+def legacy_templates():
+    return [it.for_legacy_versions() for it in templates() if it.has_legacy_versions]
+
+
+def on_one_node(source=templates):
+    for it in source():
         yield from [it.together("")] if it.is_read_only else it.apart()
 
 
@@ -135,9 +149,9 @@ def on_three_nodes():
             yield from [it.together("")] if it.is_read_only else it.apart(only_newest=True)
 
 
-def with_the_authorizer():
+def with_the_authorizer(source=templates):
     """`nobody` has no permission, `viewer` may describe everything, and `owner` may do everything."""
-    for it in templates():
+    for it in source():
         if it.api.startswith("Sasl"):
             continue
         yield it.together(" as nobody", ["as nobody"])

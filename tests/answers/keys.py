@@ -19,6 +19,13 @@ VALUES = {
     6: ["-1", "0", "0.5", ".01", "1", "2", "0.5f", "1e-4", "1e7", "NaN", "Infinity", " 0.25d ", "x", ""],
     7: ["", " ", "a", "a,a", ",", "*", "0:1", "0:1,", "0:1, 1:1", "0:1,0:1", "*,0:1", ":"],
 }
+# The keys of topics that Kafka 4 lacks, or for which it has fewer values.
+LEGACY_KEYS = [
+    ("message.downconversion.enable", 1, "true"),
+    ("message.format.version", 2, "3.0-IV1"),
+    ("message.timestamp.difference.max.ms", 5, "9223372036854775807"),
+    ("segment.bytes", 3, "1073741824"),
+]
 
 
 def record(cluster):
@@ -61,12 +68,21 @@ def create(key, value):
     return f"CreateTopics max {show({'timeoutMs': 30000, 'validateOnly': True, 'topics': [topic]})}"
 
 
+def of_topic(key, key_type, default):
+    yield Case(f"the topic key {key}", ["topic $t 1", *stored(TOPIC, "$t", key, key_type, default)])
+    ignored = "ignore configs.(?!" + key + "])"
+    yield Case(f"a new topic with {key}", [ignored, *(create(key, it) for it in [None, *values(key_type, default)])])
+
+
+def legacy_cases():
+    for key in LEGACY_KEYS:
+        yield from of_topic(*key)
+
+
 def cases():
     keys = {int(kind): it for kind, it in json.loads(FILE.read_text()).items()}
     for key, key_type, default, _ in keys[TOPIC]:
-        yield Case(f"the topic key {key}", ["topic $t 1", *stored(TOPIC, "$t", key, key_type, default)])
-        ignored = "ignore configs.(?!" + key + "])"
-        yield Case(f"a new topic with {key}", [ignored, *(create(key, it) for it in [None, *values(key_type, default)])])
+        yield from of_topic(key, key_type, default)
     for kind, what in [(GROUP, "group"), (CLIENT_METRICS, "client metrics")]:
         for key, key_type, default, _ in keys[kind]:
             yield Case(f"the {what} key {key}", [*stored(kind, "$g", key, key_type, default)])

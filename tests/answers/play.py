@@ -10,7 +10,7 @@ import zlib
 
 from cases import REQUEST, parse, selected
 from harness import batches
-from harness.protocol import APIS, NO_ID, NUMBERS, Connection, Inexpressible, Message, frame
+from harness.protocol import NO_ID, NUMBERS, Connection, Inexpressible, Message, definition, frame
 
 PAST = int(time.time() * 1000) - 3_600_000
 WITH_IDS = {"Produce", "Fetch", "OffsetCommit", "OffsetFetch"}
@@ -176,7 +176,7 @@ class Play:
         is_silent, number, until, is_lenient, api, wanted, body, captured = REQUEST.fullmatch(line).groups()
         connection = self.connection(number, *self.place)
         for version in selected(api, self.expand(wanted)):
-            request = self.fill(APIS[api]["request"], parse(self.expand(body)), api in WITH_IDS)
+            request = self.fill(definition(api, version)["request"], parse(self.expand(body)), api in WITH_IDS)
 
             def read(version=version, request=request):
                 response = self.receive(connection, api, version, request)

@@ -19,7 +19,7 @@ enter_venv("answers", "-r", HERE / "requirements.txt")
 import generated
 import keys
 from cases import written
-from clusters import QUEUES, prepared
+from clusters import LEGACY, QUEUES, prepared
 from compare import Reasons, differences
 from play import Play
 
@@ -31,14 +31,17 @@ SETUPS = {
     "keys": (1, False, keys.cases),
     "three": (3, False, lambda: [*written("three.txt"), *generated.on_three_nodes()]),
     "authorizer": (1, True, generated.with_the_authorizer),
+    "legacy": (1, False, lambda: [*written("legacy.txt"), *keys.legacy_cases(), *generated.on_one_node(generated.legacy_templates)]),
+    "legacy-authorizer": (1, True, lambda: [*written("legacy-acls.txt"), *generated.with_the_authorizer(generated.legacy_templates)]),
 }
+MORE_SETTINGS = {"queues": QUEUES, "legacy": LEGACY, "legacy-authorizer": LEGACY}
 THREADS = 6
 
 
 def ask(system, setup, only):
     """The responses of each case."""
     nodes, has_authorizer, make = SETUPS[setup]
-    more = QUEUES if setup == "queues" else {}
+    more = MORE_SETTINGS.get(setup, {})
     with prepared(system, nodes, has_authorizer, more) as cluster, concurrent.futures.ThreadPoolExecutor(THREADS) as threads:
         if (system, setup) == ("kafka", "keys"):
             keys.record(cluster)

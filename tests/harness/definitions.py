@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """Writes messages.json: the fields of all requests that a broker of Apache Kafka serves, and of their responses.
 
-    tests/harness/definitions.py kafka-clients-VERSION.jar
+    tests/harness/definitions.py kafka-clients-VERSION.jar kafka-clients-3.9.2.jar
+
+An API of which Kafka 4 has removed versions has these under "legacy", as Kafka 3.9 defines them.
 """
 
 import json
@@ -16,6 +18,8 @@ Json = dict[str, Any]
 
 OUTPUT = pathlib.Path(__file__).with_name("messages.json")
 KEPT = ["type", "versions", "nullableVersions", "taggedVersions", "tag", "default", "ignorable", "entityType"]
+# The removed versions of these have old record formats, or were previews.
+WITHOUT_LEGACY = re.compile(r"Produce|Fetch|Share.*")
 
 
 def load(text: str) -> Any:
@@ -57,6 +61,15 @@ def apis(jar: str) -> Iterator[Json]:
             }
 
 
+def with_legacy(api: Json, old: Json | None) -> Json:
+    first = int(api["versions"].partition("-")[0])
+    if not old or not first or WITHOUT_LEGACY.fullmatch(api["name"]):
+        return api
+    return api | {"legacy": old | {"versions": f"0-{first - 1}"}}
+
+
 if __name__ == "__main__":
-    lines = [json.dumps(api, separators=(",", ":")) for api in sorted(apis(sys.argv[1]), key=lambda it: it["key"])]
+    older = {api["key"]: api for api in apis(sys.argv[2])}
+    newest = sorted(apis(sys.argv[1]), key=lambda it: it["key"])
+    lines = [json.dumps(with_legacy(api, older.get(api["key"])), separators=(",", ":")) for api in newest]
     OUTPUT.write_text("[\n" + ",\n".join(lines) + "\n]\n")

@@ -6,18 +6,21 @@ from .paths import CACHE, ROOT
 from .processes import run
 
 
-def kafka_libraries() -> Path:
-    """The directory with Apache Kafka's broker, clients, console tools and Kafka Streams, from Maven Central."""
-    libraries = CACHE / "kafka-libs"
+def kafka_libraries(version: str = "") -> Path:
+    """The directory with Apache Kafka's broker, clients, console tools and Kafka Streams, from Maven Central.
+
+    Without a `version` they have that of the pom."""
+    libraries = CACHE / f"kafka-libs{version}"
+    options = [f"-Dkafka.version={version}"] if version else []
     if not list(libraries.glob("kafka-streams-*.jar")):
         run("mvn", "-q", "-B", "-f", ROOT / "tests/interop/java/pom.xml", "dependency:copy-dependencies",
-            f"-DoutputDirectory={libraries}", timeout=900)
+            f"-DoutputDirectory={libraries}", *options, timeout=900)
     return libraries
 
 
-def java(*arguments: object, heap: str = "256m", classes: Path | None = None) -> list[str]:
+def java(*arguments: object, heap: str = "256m", classes: Path | None = None, version: str = "") -> list[str]:
     """The command of a JVM with Kafka's jars. It compiles little, because it does not run long."""
-    path = f"{classes}:{kafka_libraries()}/*" if classes else f"{kafka_libraries()}/*"
+    path = f"{classes}:{kafka_libraries(version)}/*" if classes else f"{kafka_libraries(version)}/*"
     return ["java", f"-Xmx{heap}", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", path, *map(str, arguments)]
 
 

@@ -168,13 +168,15 @@ class Kraft(Nodes):
 
 class ApacheKafka(Nodes):
     name = "kafka"
+    # By default the one that kraft answers like.
+    version = ""
 
     def jvm(self) -> list[str]:
         """The command of a node's JVM, without the class."""
-        return java(heap="1g")
+        return java(heap="1g", version=self.version)
 
     def storage_tool(self) -> list[str]:
-        return java("kafka.tools.StorageTool")
+        return java("kafka.tools.StorageTool", version=self.version)
 
     def command(self, node: int) -> list[str]:
         return [*self.jvm(), "kafka.Kafka", str(self.config(node))]
@@ -183,6 +185,12 @@ class ApacheKafka(Nodes):
         # Downloads the jars once, before the nodes are formatted in parallel.
         self.jvm()
         super().open()
+
+
+class ApacheKafka3(ApacheKafka):
+    """The last one with the request versions and the topic keys of `legacy.clients.enable`."""
+
+    version = "3.9.2"
 
 
 class ProductionKafka(ApacheKafka):

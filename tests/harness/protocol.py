@@ -52,6 +52,13 @@ def versions(text: str | None) -> range:
     return range(int(first), int(last or first) + 1)
 
 
+def definition(name: str, version: int) -> Mapping[str, Any]:
+    """That of Kafka 3.9 for a version that Kafka 4 has removed."""
+    api: Mapping[str, Any] = APIS[name]
+    legacy = api.get("legacy", {})
+    return legacy if version in versions(legacy.get("versions")) else api
+
+
 def default(field: Field) -> Any:
     kind, given = field["type"], field.get("default")
     if given == "null" or kind == "records":
@@ -264,7 +271,8 @@ def embedded(**kinds: str | Mapping[str, str]) -> Struct:
 @functools.cache
 def body_of(name: str, version: int, side: str, is_lenient: bool = False) -> Struct:
     """`side` is "request" or "response"."""
-    return Struct(APIS[name][side], Dialect(version, version in versions(APIS[name]["flexibleVersions"]), is_lenient))
+    api = definition(name, version)
+    return Struct(api[side], Dialect(version, version in versions(api["flexibleVersions"]), is_lenient))
 
 
 # The tagged fields that end a header in flexible versions.

@@ -1,4 +1,5 @@
 // sarama. Arguments: bootstrap servers, a name, a group protocol (only classic).
+// SARAMA_KAFKA_VERSION is a version of Kafka, or "default". Without it sarama uses its newest requests.
 package main
 
 import (
@@ -22,7 +23,15 @@ func check(err error) {
 
 func config() *sarama.Config {
 	config := sarama.NewConfig()
-	config.Version = sarama.MaxVersion
+	switch version := os.Getenv("SARAMA_KAFKA_VERSION"); version {
+	case "":
+		config.Version = sarama.MaxVersion
+	case "default":
+	default:
+		var err error
+		config.Version, err = sarama.ParseKafkaVersion(version)
+		check(err)
+	}
 	return config
 }
 
@@ -128,10 +137,14 @@ func main() {
 	fmt.Println("create topic")
 
 	var expected []string
-	for codec := sarama.CompressionNone; codec <= sarama.CompressionZSTD; codec++ {
-		expected = append(expected, produce(codec, codec.String())...)
+	last, codecs := sarama.CompressionZSTD, "idempotent, gzip, snappy, lz4, zstd"
+	if !config().Version.IsAtLeast(sarama.V2_1_0_0) {
+		last, codecs = sarama.CompressionLZ4, strings.TrimSuffix(codecs, ", zstd")
 	}
-	fmt.Println("produce: idempotent, gzip, snappy, lz4, zstd")
+	for codec := sarama.CompressionNone; codec <= sarama.CompressionZSTD; codec++ {
+		expected = append(expected, produce(min(codec, last), codec.String())...)
+	}
+	fmt.Println("produce:", codecs)
 
 	first := subscribed()
 	first.wait(3)
@@ -172,8 +185,10 @@ func main() {
 	transactions(admin)
 	fmt.Println("transactions")
 
-	check(admin.DeleteConsumerGroup(name))
-	fmt.Println("delete group")
+	if config().Version.IsAtLeast(sarama.V1_1_0_0) {
+		check(admin.DeleteConsumerGroup(name))
+		fmt.Println("delete group")
+	}
 
 	check(admin.DeleteTopic(results))
 	check(admin.DeleteTopic(name))

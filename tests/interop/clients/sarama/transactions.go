@@ -101,7 +101,11 @@ func fence(producer sarama.SyncProducer) {
 	}
 	check(successor.CommitTxn())
 	check(successor.Close())
-	if err := producer.CommitTxn(); !errors.Is(err, sarama.ErrProducerFenced) {
+	fenced := sarama.ErrProducerFenced
+	if !config().Version.IsAtLeast(sarama.V2_7_0_0) {
+		fenced = sarama.ErrInvalidProducerEpoch
+	}
+	if err := producer.CommitTxn(); !errors.Is(err, fenced) {
 		panic(fmt.Sprint("two producers have the same transactional id: ", err))
 	}
 }
