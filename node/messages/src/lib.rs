@@ -1,7 +1,9 @@
-//! The messages of which `proto-kafka` lacks versions. node/kafka/shapes.py generates them from Kafka's definitions, with the
-//! names and traits of that crate. When the crate has a version, its API leaves the script's list.
+//! The messages of which `proto-kafka` lacks versions. node/kafka/shapes.py generates them from
+//! Kafka's definitions, with the names and traits of that crate. When the crate has a version, its
+//! API leaves the script's list.
 //!
-//! `VERSIONS` are those of Kafka 4. Each message also reads and writes the versions below them, which KIP-896 has removed.
+//! `VERSIONS` are those of Kafka 4. Each message also reads and writes the versions below them,
+//! which KIP-896 has removed.
 
 #![warn(unreachable_pub)]
 

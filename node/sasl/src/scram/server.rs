@@ -89,8 +89,8 @@ impl Server {
         )
     }
 
-    /// librdkafka before 2.6.1 puts its own part before the whole nonce once more. Redpanda and Kafka 3 accept that, and Kafka 4 does not.
-    /// The proof still covers the broker's part.
+    /// librdkafka before 2.6.1 puts its own part before the whole nonce once more. Redpanda and
+    /// Kafka 3 accept that, and Kafka 4 does not. The proof still covers the broker's part.
     pub fn allow_repeated_nonce(&mut self) {
         self.allows_repeated_nonce = true;
     }
