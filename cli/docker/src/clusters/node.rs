@@ -118,10 +118,7 @@ fn arrival(container: &StandIn, config: &NodeConfig) -> Result<Arrival, Failure>
         listeners,
         data_dir: config.metadata_log_dir.clone(),
         flushes_before_ack: config.flush == FlushPolicy::BeforeAck,
-        serves_legacy_clients: config
-            .given
-            .get("legacy.clients.enable")
-            .is_some_and(|value| value == "true"),
+        serves_legacy_clients: config.legacy_clients,
     })
 }
 

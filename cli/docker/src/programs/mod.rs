@@ -11,7 +11,7 @@
 //! | `preparation`, `settings`, `foreign_variables` | what happens before a broker starts |
 //! | `node`, `data` | keeps a node running, and chooses the place of its data |
 //! | `registry` | the start of the schema registry |
-//! | `zookeeper`, `zookeeper_clients`, `zookeeper_notes` | the stand-in for ZooKeeper |
+//! | `zookeeper`, `zookeeper_*` | the stand-in for ZooKeeper |
 //! | `probes`, `curl` | `nc`, `curl`, `wget` and `cub` |
 
 mod curl;
@@ -27,6 +27,7 @@ mod settings;
 mod zookeeper;
 mod zookeeper_clients;
 mod zookeeper_notes;
+mod zookeeper_port;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};

@@ -10,20 +10,18 @@
 //!    are also the controller's, such as `num.partitions`.
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::io::{self, Read, Write};
-use std::net::TcpStream;
 use std::os::unix::fs::symlink;
 use std::thread::{self, sleep};
-use std::time::Duration;
+use std::{fs, io};
 
 use kraft_platform::stand_in::StandIn;
-use kraft_shell::{Context, Status, unsupported};
+use kraft_shell::{Context, Status};
 
 use super::node::keep_running;
 use super::settings::{Settings, properties, variable};
 use super::zookeeper_notes::CONTROLLER_ID;
 use super::zookeeper_notes::{Broker, Leader, POLL, note_leader, wait_until};
+use super::zookeeper_port;
 
 const DEFAULT_CLIENT_PORT: u16 = 2181;
 const CONTROLLER_PORT: u16 = 9190;
@@ -63,7 +61,9 @@ pub(super) fn run(context: &Context, files: &[&str]) -> Status {
     let probe_context = context.clone();
     thread::spawn(move || {
         for client in listener.incoming().flatten() {
-            let _ = answer_probe(&probe_context, client);
+            let context = probe_context.clone();
+            // The client sees a failure as the end of its connection.
+            let _ = thread::Builder::new().spawn(move || zookeeper_port::serve(&context, client));
         }
     });
 
@@ -99,29 +99,6 @@ fn wait_for_broker_settings(context: &Context) -> io::Result<BTreeMap<String, St
         }
         sleep(POLL);
     }
-}
-
-/// Answers the commands of four letters with which health checks ask ZooKeeper.
-fn answer_probe(context: &Context, mut client: TcpStream) -> io::Result<()> {
-    let mut request = [0; 64];
-    client.set_read_timeout(Some(Duration::from_secs(1)))?;
-    let length = client.read(&mut request)?;
-    match request[..length].trim_ascii() {
-        b"" => {}
-        b"ruok" => client.write_all(b"imok")?,
-        b"isro" => client.write_all(b"rw")?,
-        b"mntr" => client.write_all(b"zk_version\tnone\nzk_server_state\tstandalone\n")?,
-        b"dump" => {
-            for broker in Leader::at(context, "localhost").iter().flat_map(Leader::brokers) {
-                writeln!(client, "\t/brokers/ids/{}", broker.id)?;
-            }
-        }
-        b"srvr" | b"stat" => {
-            client.write_all(b"Zookeeper version: none, kraft stands in\nMode: standalone\n")?;
-        }
-        _ => context.print_error(&unsupported("clients of ZooKeeper").to_string()),
-    }
-    Ok(())
 }
 
 /// Gives a broker the controller of its ZooKeeper, if that is another stand-in. Otherwise the broker

@@ -1,5 +1,8 @@
 //! The defaults of each image, and ZooKeeper's address as the way to the brokers.
 
+use std::io::{Read, Write};
+use std::net::TcpStream;
+
 use serde_json::json;
 
 use super::client::Docker;
@@ -120,4 +123,31 @@ fn zookeeper_lists_a_broker_only_when_it_can_get_replicas() {
     assert_eq!(docker.exec("first", "cub kafka-ready -z zk:2181 2 1 || echo waits"), "waits\n");
     docker.ask("POST /containers/zk/unpause");
     docker.exec("first", "cub kafka-ready -z zk:2181 2 60");
+}
+
+#[test]
+fn a_client_of_zookeeper_gets_a_session_without_data() {
+    let docker = Docker::start(&[], None);
+    docker.launch("zk", &in_network("zookeeper", &[]));
+    docker.wait_for_log("zk", "binding to port");
+    let mut client = TcpStream::connect(docker.address("zk", 2181)).expect("it is published");
+    // It returns the numbers in the response.
+    let mut ask = |numbers: &[i32], response_bytes: usize| {
+        let request = Vec::from_iter(numbers.iter().flat_map(|number| number.to_be_bytes()));
+        let frame = [&(request.len() as u32).to_be_bytes(), &request[..]].concat();
+        let mut response = vec![0; 4 + response_bytes];
+        client
+            .write_all(&frame)
+            .and_then(|()| client.read_exact(&mut response))
+            .expect("it answers");
+        Vec::from_iter(response[4..].as_chunks().0.iter().copied().map(i32::from_be_bytes))
+    };
+    let [_, timeout_ms, _, session, ..] = ask(&[0, 0, 0, 10_000, 0, 0, 0], 37)[..] else {
+        panic!()
+    };
+    assert!(timeout_ms > 0 && session != 0);
+    let (ping, get_data, unimplemented) = (11, 4, -6);
+    assert_eq!(ask(&[-2, ping], 16), [-2, 0, 0, 0]);
+    assert_eq!(ask(&[1, get_data], 16), [1, 0, 0, unimplemented]);
+    docker.exec("zk", "echo ruok | nc localhost 2181 | grep imok");
 }
