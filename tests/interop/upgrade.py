@@ -5,7 +5,7 @@
 
 Three controllers and three brokers of the release in --from carry the transactional load of exactly_once.py. They are
 restarted node by node, upgraded, rolled back and upgraded again, with administration after each node. Then the format
-level is raised. The script fails if
+level is raised, if this build has a higher one. The script fails if
 
 * a node ends by itself, or a record or an administrative change is lost;
 * clients wait longer than during the plain restart, by more than their own pauses between attempts;
@@ -122,9 +122,15 @@ def named(error):
     return {int(it) for it in re.findall(r"\d+", found[1])}
 
 
-def check_that_the_level_stays(cluster, level):
+def newest_level() -> str:
+    """The format level of this build's new clusters."""
+    features = output(call(NEW, "run", "--combined", 1, "--", NEW, "features", "describe", "--output", "json"))
+    return next(str(feature["max"]) for feature in json.loads(features) if feature["name"] == "kraft.format")
+
+
+def check_that_the_level_stays(cluster, level, can_rise):
     old = {node.id for node in cluster.nodes if node.release != NEW}
-    if old:
+    if old and can_rise:
         # Without a name the command asks for the newest level of a broker, which may be the present one.
         wanted = [] if level == "1" else [f"kraft.format={int(level) + 1}"]
         found = named(cluster.refusal("features", "upgrade", *wanted))
@@ -173,12 +179,13 @@ def upgrade_under_load(old, has_logins):
           exactly_once.Members(cluster, recorder) as members):
         load, administrator = Load(cluster, recorder, members), Administrator(cluster, old)
         level = cluster.nodes[0].level()
+        can_rise = level != newest_level()
 
         def roll(release, order):
             for node in (cluster.nodes[it - 1] for it in order):
                 node.follow(NODE, release)
                 administrator.work()
-                check_that_the_level_stays(cluster, level)
+                check_that_the_level_stays(cluster, level, can_rise)
                 cluster.check_that_all_run()
 
         def raise_level() -> None:
@@ -193,16 +200,20 @@ def upgrade_under_load(old, has_logins):
             "upgrade, brokers first": lambda: roll(NEW, [4, 5, 6, 1, 2, 3]),
             "rollback, in turn": lambda: roll(old, [1, 4, 2, 5, 3, 6]),
             "upgrade, controllers first": lambda: roll(NEW, [1, 2, 3, 4, 5, 6]),
-            "raise of the level": raise_level,
         }
+        if can_rise:
+            steps["raise of the level"] = raise_level
+        else:
+            print(f"both releases have format level {level}: there is none to raise", flush=True)
         for name, step in steps.items():
             pause = load.longest_pause(step)
             print(f"{name}: longest pause {pause:.2f} s", flush=True)
             assert pause <= restart + CLIENT_PAUSE_S, "clients wait longer than in a rolling restart"
         assert not has_logins or served_strangers(cluster) == 0
         cluster.kraft("features", "downgrade", "transaction.version=1")
-        for node in cluster.nodes:
-            check_that_it_is_refused(node, old)
+        if can_rise:
+            for node in cluster.nodes:
+                check_that_it_is_refused(node, old)
         administrator.work()
         load.judge()
         administrator.judge()

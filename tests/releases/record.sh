@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Records a release for `cargo test --workspace --test cluster releases::`: tests/releases/record.sh COMMIT [PROGRAM]
 #
-# Writes the folder tests/releases/COMMIT: the list of what the release offers, a stopped and a killed cluster, and a fixture.
+# Writes the folder tests/releases/COMMIT: the list of what the release offers, and the clusters, files and volumes that it stores.
 # PROGRAM is the release's kraft; without it, build.sh builds one. Needs GNU tar.
 set -euo pipefail
 if [ $# -lt 1 ] || [ $# -gt 2 ]; then

@@ -1,9 +1,11 @@
 //! What a release has offered still works, and what it has stored still opens.
 //!
-//! Each release has a folder in `tests/releases`, which `record.sh` there has written with the release's own
-//! program: `offered.txt` ([`offers`]), and a stopped and a killed cluster and fixtures ([`clusters`]).
+//! Each release has a folder in `tests/releases`, which `record.sh` there has written with the
+//! release's own program: `offered.txt` ([`offers`]), and the clusters, files and volumes that it
+//! has stored ([`clusters`]).
 
 mod clusters;
+mod engine;
 mod offers;
 mod program;
 mod registry;
@@ -29,6 +31,17 @@ fn killed_clusters_open_whole() {
 #[test]
 fn fixtures_load_whole() {
     assert!(releases().iter().map(|release| clusters::fixture::load(release)).sum::<usize>() > 0);
+}
+
+#[test]
+fn compose_projects_open_whole() {
+    assert!(releases().iter().map(|release| clusters::compose::open(release)).sum::<usize>() > 0);
+}
+
+#[test]
+fn volumes_of_the_docker_api_open_whole() {
+    let opened = releases().into_iter().map(|release| clusters::docker_api::open(&release));
+    assert!(opened.sum::<usize>() > 0);
 }
 
 #[test]
@@ -70,4 +83,8 @@ fn record() {
     fs::write(folder.join("offered.txt"), lines).expect("the folder is writable");
     clusters::record(&items, clusters::End::Stopped, &folder.join("stopped.tar.gz"));
     clusters::record(&items, clusters::End::Killed, &folder.join("killed.tar.gz"));
+    if items.contains("command compose") {
+        clusters::compose::record(&folder);
+        clusters::docker_api::record(&folder);
+    }
 }

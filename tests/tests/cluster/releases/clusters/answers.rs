@@ -83,7 +83,7 @@ fn stored_configs(configs: &Value) -> Value {
 }
 
 /// Objects may have more fields. Everything else is equal.
-fn includes(found: &Value, recorded: &Value) -> bool {
+pub fn includes(found: &Value, recorded: &Value) -> bool {
     match (found, recorded) {
         // 8d7d7986 stored the member of the streams group, and did not show it.
         _ if recorded["protocol_type"] == "streams" && recorded["members"] == json!([]) => {

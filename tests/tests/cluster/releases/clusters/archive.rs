@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::Path;
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use kraft_tests::cluster::free_ports;
@@ -17,7 +18,7 @@ const HOST: &str = "127.0.0.1";
 const LENGTH_END: usize = 12;
 const CRC: std::ops::Range<usize> = 17..21;
 
-fn tar(dir: &Path, mode: &str, archive: &Path, more: &[&str]) {
+pub fn tar(dir: &Path, mode: &str, archive: &Path, more: &[&str]) {
     let status = Command::new("tar").arg(mode).arg(archive).args(more).current_dir(dir).status();
     assert!(status.expect("tar runs").success(), "tar {mode} {}", archive.display());
 }
@@ -35,17 +36,7 @@ pub fn pack(local: &Local, more: &str, archive: &Path) {
         match file.file_name().and_then(|name| name.to_str()).expect("a name") {
             "node.log" | "supervisor.log" => fs::remove_file(&file).expect("it is ours"),
             "node.properties" => replace(&file, &path, DIRECTORY),
-            "supervisor.json" => {
-                let mut state = serde_json::from_str(&read(&file)).expect("JSON");
-                forget_processes(&mut state);
-                write(&file, state.to_string());
-            }
-            ".kraft_session" => {
-                let text = read(&file);
-                let boot = text.split_whitespace().nth(1).expect("an epoch and a boot");
-                replace(&file, boot, "00000000-0000-0000-0000-000000000000");
-            }
-            _ => {}
+            _ => forget_boot(&file),
         }
     }
     for file in files(local.dir.path()) {
@@ -54,6 +45,68 @@ pub fn pack(local: &Local, more: &str, archive: &Path) {
     }
     let members = ["--sort=name", "--owner=0", "--group=0", "--numeric-owner", ".kraft", more];
     tar(local.dir.path(), "-czf", archive, &members);
+}
+
+/// Packs the whole directory in the same way, with the state of its engines for containers.
+pub fn pack_state(local: &Local, archive: &Path) {
+    let dir = local.dir.path().canonicalize().expect("it exists");
+    let path = dir.to_string_lossy();
+    move_state(&dir, &path, DIRECTORY);
+    for file in leaves(&dir).iter().filter(|file| !file.is_symlink()) {
+        if !file.is_file() || has_extension(file, "log") && file.starts_with(dir.join(".kraft")) {
+            fs::remove_file(file).expect("a socket or a node's output is ours");
+            continue;
+        }
+        forget_boot(file);
+        let content = fs::read(file).expect("it is readable");
+        assert!(!String::from_utf8_lossy(&content).contains(&*path), "{file:?} has its path");
+    }
+    tar(&dir, "-czf", archive, &["--sort=name", "--owner=0", "--group=0", "--numeric-owner", "."]);
+}
+
+pub fn unpack_state(archive: &Path, local: &Local) {
+    let dir = local.dir.path().canonicalize().expect("it exists");
+    tar(&dir, "-xzf", archive, &[]);
+    move_state(&dir, DIRECTORY, &dir.to_string_lossy());
+}
+
+/// Replaces a path in links and texts. Volumes stay as they are, so they must open at any path.
+fn move_state(dir: &Path, old: &str, new: &str) {
+    for file in leaves(dir) {
+        if let Ok(target) = fs::read_link(&file) {
+            fs::remove_file(&file).expect("it is ours");
+            symlink(target.to_string_lossy().replace(old, new), &file).expect("it is ours");
+        } else if file.is_file() && !file.iter().any(|part| part == "volumes") {
+            replace(&file, old, new);
+        }
+    }
+}
+
+/// All files, links and sockets below a directory. It follows no link.
+fn leaves(dir: &Path) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    for entry in dir.read_dir().expect("it is readable") {
+        let path = entry.expect("it is readable").path();
+        if path.is_dir() && !path.is_symlink() {
+            found.extend(leaves(&path));
+        } else {
+            found.push(path);
+        }
+    }
+    found
+}
+
+/// Changes a file if it names the boot or the processes of this machine.
+fn forget_boot(file: &Path) {
+    if file.ends_with("supervisor.json") || file.ends_with("node.json") {
+        let mut state = serde_json::from_str(&read(file)).expect("JSON");
+        forget_processes(&mut state);
+        write(file, state.to_string());
+    } else if file.ends_with(".kraft_session") {
+        let text = read(file);
+        let boot = text.split_whitespace().nth(1).expect("an epoch and a boot");
+        replace(file, boot, "00000000-0000-0000-0000-000000000000");
+    }
 }
 
 fn forget_processes(state: &mut Value) {

@@ -2,7 +2,10 @@
 
 mod answers;
 mod archive;
+pub mod compose;
+pub mod docker_api;
 pub mod fixture;
+mod level_10;
 mod level_8;
 mod level_9;
 mod story;
@@ -32,21 +35,25 @@ pub enum End {
 pub fn record(offered: &Items, end: End, archive: &Path) {
     let local = Local::empty();
     let contents = story::tell(&local, offered, end);
+    let release = archive.parent().expect("the release's folder");
+    if contents.is_exported {
+        level_10::record(&local, release);
+    }
     if contents.has_level_8 && end == End::Stopped {
-        let release = archive.parent().expect("the release's folder");
         fixture::record(&local, release, contents.has_level_9);
     }
     match end {
         End::Stopped => drop(run(&local, "down")),
-        End::Killed => kill(&local),
+        End::Killed => kill(&local, 4),
     }
     let json = serde_json::to_string_pretty(&contents).expect("JSON");
     write(&local.dir.path().join(CONTENTS), json);
     archive::pack(&local, CONTENTS, archive);
 }
 
-/// No process gets the time to react to the end of another.
-fn kill(local: &Local) {
+/// Kills the supervisor and the nodes, which are `count` processes. None gets the time to react to
+/// the end of another.
+fn kill(local: &Local, count: usize) {
     let pids = || {
         let status: Value =
             serde_json::from_slice(&local.output(&words("status --output json")).stdout)
@@ -56,7 +63,7 @@ fn kill(local: &Local) {
         pids.filter_map(|pid| Pid::from_raw(pid as i32)).collect::<Vec<_>>()
     };
     let running = pids();
-    assert_eq!(running.len(), 4, "the supervisor and three nodes");
+    assert_eq!(running.len(), count, "the supervisor and its nodes");
     running.iter().for_each(|pid| kill_process(*pid, Signal::STOP).expect("it runs"));
     running.iter().rev().for_each(|pid| kill_process(*pid, Signal::KILL).expect("it runs"));
     eventually("the processes have ended", || pids().is_empty().then_some(()));
@@ -81,6 +88,11 @@ pub fn open(archive: &Path) {
         logs()
     );
     answers::assert_same(&local, &contents.answers);
+    if contents.is_exported {
+        let release = archive.parent().expect("the release's folder");
+        level_10::assert_matches_exports(&local, release);
+        level_10::use_profiles(release, &login_server);
+    }
 
     let brokers = Brokers::of(&local);
     contents.members.iter().for_each(|member| brokers.heartbeat(member));

@@ -5,7 +5,7 @@ use kraft_tests::local::Local;
 use serde::{Deserialize, Serialize};
 
 use super::answers::{self, Answers};
-use super::{End, level_8, level_9};
+use super::{End, level_8, level_9, level_10};
 use crate::releases::offers::Items;
 use crate::releases::program::{files, has_extension, run, words, write};
 use crate::releases::requests::{Brokers, Member};
@@ -40,6 +40,9 @@ pub struct Contents {
     pub has_level_8: bool,
     #[serde(default)]
     pub has_level_9: bool,
+    /// Whether the release's folder has exports of this cluster, and profiles for it.
+    #[serde(default)]
+    pub is_exported: bool,
 }
 
 pub fn tell(local: &Local, offered: &Items, end: End) -> Contents {
@@ -102,6 +105,10 @@ pub fn tell(local: &Local, offered: &Items, end: End) -> Contents {
     contents.producer_id = brokers.producer(None).id;
     wait_for_replicas(local);
     assert_has_snapshots(local);
+    if offered.contains("command export") {
+        level_10::assert_is_stored(local);
+        contents.is_exported = end == End::Stopped;
+    }
     contents.answers = answers::ask(local, &questions);
     contents
 }

@@ -9,6 +9,7 @@ use kraft_tests::wait::PATIENCE;
 use serde_json::Value;
 
 use super::observer::Observer;
+use crate::releases::engine::Engine;
 use crate::releases::program::words;
 
 const OF_NODE: [&str; 5] = ["/metrics", "/health", "/live", "/ready", "/settled"];
@@ -104,6 +105,14 @@ const OF_REGISTRY: [&str; 39] = [
     "DELETE /subjects/copies-value?permanent=true",
 ];
 
+/// Since 61297757. Only a context without subjects can be deleted.
+const OF_CONTEXTS: [&str; 4] = [
+    r#"POST /contexts/.old/subjects/names/versions {"schema":"\"int\""}"#,
+    "DELETE /contexts/.old/subjects/names",
+    "DELETE /contexts/.old/subjects/names?permanent=true",
+    "DELETE /contexts/.old",
+];
+
 /// `tests/containers/run.sh` starts containers, too.
 const OF_DOCKER: [&str; 13] = [
     "GET /_ping",
@@ -125,7 +134,11 @@ const OF_DOCKER: [&str; 13] = [
 const BODY: &str = r#"{"key": "key", "value": "value", "Image": "apache/kafka"}"#;
 
 /// The status and the body of the response. A stream of events has no body here.
-fn exchange(mut stream: impl Read + Write, request: &str, token: &str) -> Option<(u16, String)> {
+pub fn exchange(
+    mut stream: impl Read + Write,
+    request: &str,
+    token: &str,
+) -> Option<(u16, String)> {
     let (request, body) = match request.match_indices(' ').nth(1) {
         Some((end, _)) => request.split_at(end),
         None => (request, if request.starts_with("POST") { BODY } else { "" }),
@@ -174,6 +187,19 @@ pub fn registry(observer: &mut Observer, address: &str) {
         let send = || over_tcp(address, &request.replace("{guid}", guid), "");
         // The text of a schema is not the registry's own JSON.
         visit(observer, &format!("registry {request}"), !request.ends_with("/schema"), send);
+    }
+}
+
+pub fn contexts(observer: &mut Observer, address: &str) {
+    for request in OF_CONTEXTS {
+        visit(observer, &format!("registry {request}"), true, || over_tcp(address, request, ""));
+    }
+}
+
+/// These routes of `kraft up --docker-api`, with the fields of their JSON.
+pub fn engine(observer: &mut Observer, engine: &Engine, requests: &[&str]) {
+    for request in requests {
+        visit(observer, &format!("engine {request}"), true, || engine.send(request));
     }
 }
 

@@ -10,7 +10,9 @@
 //!
 //! The same code asks a release and this build. Source code only suggests what to ask, except for the kits.
 
+mod administration;
 pub mod command_line;
+mod containers;
 mod crash_test;
 pub mod http;
 pub mod keys;

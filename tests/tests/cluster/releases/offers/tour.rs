@@ -8,6 +8,8 @@ use kraft_tests::cluster::free_ports;
 use kraft_tests::eventually;
 use serde_json::Value;
 
+use super::administration::with_declared_cluster;
+use super::containers::{with_compose, with_lasting_engine};
 use super::crash_test::with_application;
 use super::observer::Observer;
 use super::operations::with_changing_cluster;
@@ -38,6 +40,9 @@ pub fn offered(wanted: &Items) -> Items {
         with_changing_cluster,
         with_registry,
         with_application,
+        with_declared_cluster,
+        with_compose,
+        with_lasting_engine,
     ];
     std::thread::scope(|scope| {
         let visit = |part: fn(&mut Observer)| {

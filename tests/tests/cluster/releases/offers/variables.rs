@@ -6,7 +6,7 @@ use super::Items;
 use crate::releases::program::{printed, words, write};
 
 /// A variable, a value, and a command that prints something else with it. None of them starts a node.
-const READ: [(&str, &str, &str); 17] = [
+const READ: [(&str, &str, &str); 24] = [
     ("KRAFT_OUTPUT", "json", "check --list"),
     ("KRAFT_DIR", "elsewhere", "status"),
     ("KRAFT_CONFIG", "elsewhere", "node"),
@@ -17,6 +17,13 @@ const READ: [(&str, &str, &str); 17] = [
     ("KRAFT_LOG", "off", "node --config node.properties"),
     ("SCHEMA_REGISTRY_URL", "no-url", "schemas list"),
     ("KAFKA_ADD_SCRAM", "no-user", "node --from-environment --config node.properties"),
+    ("XDG_STATE_HOME", "/dev/null", "compose -p shop down"),
+    ("COMPOSE_FILE", "elsewhere", "compose config"),
+    ("COMPOSE_PROFILES", "tools", "compose config"),
+    ("COMPOSE_PROJECT_NAME", "elsewhere", "compose config"),
+    ("COMPOSE_ENV_FILES", "elsewhere", "compose config"),
+    ("COMPOSE_DISABLE_ENV_FILE", "1", "compose config"),
+    ("COMPOSE_PATH_SEPARATOR", ".", "compose --env-file files.env config"),
     // These stand for all keys.
     ("SCHEMA_REGISTRY_AUTHENTICATION_METHOD", "BASIC", "schema-registry-start"),
     ("KAFKA_SCHEMA_REGISTRY_LISTENER", "none", "node --from-environment --config node.properties"),
@@ -38,9 +45,18 @@ controller.quorum.bootstrap.servers=127.0.0.1:1
 num.network.threads=1
 ";
 
+const COMPOSE_FILES: [(&str, &str); 3] = [
+    ("compose.yaml", "{name: shop, services: {a: {image: $IMAGE}, b: {profiles: [tools]}}}"),
+    (".env", "IMAGE=apache/kafka"),
+    ("files.env", "COMPOSE_FILE=compose.yaml"),
+];
+
 pub fn offered() -> Items {
     let local = Local::empty();
     write(&local.dir.path().join("node.properties"), NODE);
+    for (name, text) in COMPOSE_FILES {
+        write(&local.dir.path().join(name), text);
+    }
     let printed_with = |line: &str, variable: Option<(&str, &str)>| {
         let mut command = local.command(&words(line));
         command.env_clear().env("HOME", local.dir.path()).envs(variable);

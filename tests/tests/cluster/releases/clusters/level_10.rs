@@ -1,0 +1,109 @@
+//! What 61297757 adds to the story: the checksums of format level 10, the files of `kraft export`,
+//! and profiles.
+
+use std::path::Path;
+use std::process::Output;
+
+use kraft_tests::local::Local;
+use serde_json::Value;
+
+use super::answers::includes;
+use super::archive::tar;
+use super::story::PASSWORD;
+use crate::releases::program::{files, printed, read, run, words, write};
+
+const EXPORTS: [(&str, &str); 2] =
+    [("export.yaml", "export"), ("export.json", "export --output json")];
+const PROFILES: &str = "profiles.tar.gz";
+/// This file in the archive has the release's answer to `kraft clusters list`.
+const LISTED: &str = "listed.json";
+/// The address of the cluster replaces this one in the profiles.
+const RECORDED_SERVER: &str = "127.0.0.1:1";
+
+pub fn assert_is_stored(local: &Local) {
+    for node in 1..=3 {
+        let data = local.cluster_dir().join(format!("node-{node}/data"));
+        assert!(read(&data.join("meta.properties")).contains("kraft.crc32c="));
+        assert!(data.join("__cluster_metadata-0/commit-point").exists());
+    }
+}
+
+/// Writes the exports of the story's cluster, and profiles of its user ann, into the release's
+/// folder.
+pub fn record(source: &Local, release: &Path) {
+    for (name, command) in EXPORTS {
+        write(&release.join(name), run(source, command));
+    }
+    let local = Local::empty();
+    let java = format!(
+        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config=\
+         org.apache.kafka.common.security.scram.ScramLoginModule required \
+         username=\"ann\" password=\"{PASSWORD}\";\n"
+    );
+    write(&local.dir.path().join("java.properties"), java);
+    let login = "-X security.protocol=SASL_PLAINTEXT -X sasl.mechanisms=SCRAM-SHA-512 \
+                 -X sasl.username=ann -X sasl.password=${env:ANNS_PASSWORD}";
+    for profile in [
+        "staging --command-config java.properties --confirm".to_owned(),
+        format!("prod {login} --read-only"),
+        "shop -X security.protocol=SSL --schema-registry https://schemas.example".to_owned(),
+    ] {
+        succeed(&local, &format!("clusters add {profile} -b {RECORDED_SERVER}"));
+    }
+    write(&local.dir.path().join(LISTED), format!("{:#}", listed(&local)));
+    let members = ["--sort=name", "--owner=0", "--group=0", "--numeric-owner", "config", LISTED];
+    tar(local.dir.path(), "-czf", &release.join(PROFILES), &members);
+}
+
+/// Each export still means exactly the cluster that it was made of.
+pub fn assert_matches_exports(local: &Local, release: &Path) {
+    for (name, _) in EXPORTS {
+        let file = release.join(name);
+        let everything = "topics,settings,acls,quotas";
+        let check =
+            local.output(&["apply", &file.to_string_lossy(), "--check", "--delete", everything]);
+        assert!(check.status.success(), "{name}: {}", printed(&check));
+    }
+}
+
+/// The profiles still have their logins and their protection.
+pub fn use_profiles(release: &Path, login_server: &str) {
+    let local = Local::empty();
+    tar(local.dir.path(), "-xzf", &release.join(PROFILES), &[]);
+    let recorded = serde_json::from_str(&read(&local.dir.path().join(LISTED))).expect("JSON");
+    let found = listed(&local);
+    assert!(includes(&found, &recorded), "the release: {recorded}\nthis build:  {found}");
+    for file in files(&local.dir.path().join("config")) {
+        write(&file, read(&file).replace(RECORDED_SERVER, login_server));
+    }
+    for (profile, protection) in [("staging", "--yes"), ("prod", "read-only")] {
+        let consume = "consume orders --from-beginning --max-messages 1";
+        assert!(!succeed(&local, &format!("{consume} --cluster {profile}")).is_empty());
+        let deletion = with_profiles(&local, &format!("topics delete orders --cluster {profile}"));
+        let said = printed(&deletion);
+        assert!(!deletion.status.success() && said.contains(protection), "{said}");
+    }
+}
+
+/// The profiles, without the paths of their files.
+fn listed(local: &Local) -> Value {
+    let mut profiles: Vec<Value> =
+        serde_json::from_slice(&succeed(local, "clusters list --output json")).expect("a list");
+    for profile in &mut profiles {
+        profile.as_object_mut().expect("a profile").remove("file");
+    }
+    profiles.into()
+}
+
+fn with_profiles(local: &Local, line: &str) -> Output {
+    let mut command = local.command(&words(line));
+    command.env("XDG_CONFIG_HOME", local.dir.path().join("config")).env("ANNS_PASSWORD", PASSWORD);
+    command.output().expect("kraft runs")
+}
+
+#[track_caller]
+fn succeed(local: &Local, line: &str) -> Vec<u8> {
+    let output = with_profiles(local, line);
+    assert!(output.status.success(), "kraft {line}: {}", printed(&output));
+    output.stdout
+}
