@@ -90,7 +90,8 @@ fn variables_and_keys_lead_nowhere_but_into_the_container() {
 
 #[test]
 fn commands_read_and_write_the_files_of_the_container() {
-    let shop = Shop::up(&json!({ "kafka": { "image": "apache/kafka" } }));
+    let variables = ["SCHEMA_REGISTRY_URL=http://localhost:9092"];
+    let shop = Shop::up(&json!({ "kafka": { "image": "apache/kafka", "environment": variables } }));
     let script = r#"set -e; mkdir /work; cd /work; echo own > /work/lines; echo '"string"' > a.avsc
         kraft topics create notes
         kraft produce notes --file /work/lines; kraft produce notes --file ../work/lines
