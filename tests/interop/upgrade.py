@@ -124,8 +124,7 @@ def named(error):
 
 def newest_level() -> str:
     """The format level of this build's new clusters."""
-    features = output(call(NEW, "run", "--combined", 1, "--", NEW, "features", "describe", "--output", "json"))
-    return next(str(feature["max"]) for feature in json.loads(features) if feature["name"] == "kraft.format")
+    return output(call(NEW, "version")).split("format level ")[1].split()[0]
 
 
 def check_that_the_level_stays(cluster, level, can_rise):
