@@ -3,7 +3,11 @@
 //! Aliases and the merge key `<<` are resolved. A scalar keeps its text, because only its reader knows whether `1.10`
 //! is a number or a version.
 
-use std::collections::BTreeMap;
+mod lenient;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use saphyr_parser::{Event, Parser, ScalarStyle, StrInput};
@@ -53,8 +57,15 @@ impl fmt::Display for Mistake {
     }
 }
 
-/// All documents of a text.
+/// All documents of a text. It may have the forms that go-yaml allows beyond YAML 1.2.
 pub fn parse(text: &str) -> Result<Vec<Node>, Mistake> {
+    parse_strictly(text).or_else(|mistake| match lenient::strict_form(text) {
+        Some(rewritten) => parse_strictly(&rewritten),
+        None => Err(mistake),
+    })
+}
+
+fn parse_strictly(text: &str) -> Result<Vec<Node>, Mistake> {
     let events = Parser::new_from_str(text);
     Reader { events, anchors: BTreeMap::new(), copied: 0 }.items(0)
 }
@@ -115,23 +126,33 @@ impl Node {
         }
     }
 
-    /// How many values it has, or `None` if they reach below [`DEPTH`].
-    fn size(&self, depth: usize) -> Option<usize> {
-        let inner: Option<usize> = match &self.content {
-            _ if depth > DEPTH => None,
-            Content::List(items) => items.iter().map(|item| item.size(depth + 1)).sum(),
-            Content::Map(entries) => entries.iter().map(|entry| entry.value.size(depth + 1)).sum(),
-            // A long text takes the memory of many values.
-            _ => Some(self.text().map_or(0, |text| text.len() / size_of::<Node>())),
+    /// About how much memory it takes.
+    pub fn bytes(&self) -> usize {
+        let inner = match &self.content {
+            Content::List(items) => items.iter().map(Node::bytes).sum(),
+            Content::Map(entries) => {
+                entries.iter().map(|entry| entry.key.len() + entry.value.bytes()).sum()
+            }
+            _ => self.text().map_or(0, str::len),
         };
-        Some(inner? + 1)
+        size_of::<Node>() + self.tag.len() + inner
+    }
+
+    /// How many levels of lists and mappings are within it.
+    fn height(&self) -> usize {
+        let inner = match &self.content {
+            Content::List(items) => items.iter().map(Node::height).max(),
+            Content::Map(entries) => entries.iter().map(|entry| entry.value.height()).max(),
+            _ => None,
+        };
+        inner.map_or(0, |height| height + 1)
     }
 }
 
 struct Reader<'a> {
     events: Parser<'a, StrInput<'a>>,
     anchors: BTreeMap<usize, Node>,
-    /// How many values aliases have added.
+    /// How many values anchors and aliases have copied.
     copied: usize,
 }
 
@@ -164,6 +185,7 @@ impl Reader<'_> {
             let tag = tag.map(|tag| tag.suffix.clone()).unwrap_or_default();
             let node = Node { line, tag, content };
             if anchor != 0 {
+                self.count_copy(&node, line, depth)?;
                 self.anchors.insert(anchor, node.clone());
             }
             items.push(node);
@@ -175,8 +197,18 @@ impl Reader<'_> {
         let Some(node) = self.anchors.get(&anchor) else {
             return Err(Mistake { line, why: "an alias is inside of its anchor".to_owned() });
         };
-        self.copied += node.size(depth).ok_or_else(|| too_large(line))?;
-        if self.copied > COPIED_VALUES { Err(too_large(line)) } else { Ok(node.clone()) }
+        let copy = node.clone();
+        self.count_copy(&copy, line, depth)?;
+        Ok(copy)
+    }
+
+    fn count_copy(&mut self, node: &Node, line: usize, depth: usize) -> Result<(), Mistake> {
+        // A long text takes the memory of many values.
+        self.copied += node.bytes() / size_of::<Node>();
+        if self.copied > COPIED_VALUES || depth + node.height() > DEPTH {
+            return Err(too_large(line));
+        }
+        Ok(())
     }
 }
 
@@ -204,9 +236,10 @@ fn mapping(keys_and_values: Vec<Node>) -> Result<Content, Mistake> {
             (Some(text), _) => entries.push(Entry { key: text.to_owned(), line: key.line, value }),
         }
     }
+    let mut keys = BTreeSet::from_iter(entries.iter().map(|entry: &Entry| entry.key.clone()));
     for source in &merged {
         for entry in source.entries("the value of '<<'")? {
-            if !entries.iter().any(|own| own.key == entry.key) {
+            if keys.insert(entry.key.clone()) {
                 entries.push(entry.clone());
             }
         }
