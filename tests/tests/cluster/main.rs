@@ -12,6 +12,7 @@ mod clock;
 mod compose;
 mod compose_confinement;
 mod compose_verdicts;
+mod compose_files;
 mod crash_test;
 mod crash_test_services;
 mod damage;

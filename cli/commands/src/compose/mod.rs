@@ -33,6 +33,7 @@ impl ComposeArgs {
             dir: self.project_directory.clone(),
             name: self.project_name.clone(),
             profiles: self.profile.clone(),
+            ..Sources::default()
         }
     }
 

@@ -1,10 +1,13 @@
 //! Finds a project's files and its `.env`, as Docker's compose does.
 
+use std::collections::BTreeMap;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use kraft_formats::input::{FileLimit, read_text};
 use kraft_output::{Context, Failure, notice};
 
+use super::allowance::{Allowance, BYTES_OF_LINE, BYTES_OF_OPENING};
 use super::values::resolve;
 use super::variables::{Values, Variables};
 
@@ -17,6 +20,9 @@ const OVERRIDES: [&str; 4] = [
     "docker-compose.override.yaml",
 ];
 
+/// These are the bytes of [`FileLimit::SETTINGS`].
+const LARGEST_FILE: u64 = 16 << 20;
+
 /// The options that choose a project. Without them, variables such as `COMPOSE_FILE` count.
 #[derive(Clone, Debug, Default)]
 pub struct Sources {
@@ -25,6 +31,8 @@ pub struct Sources {
     pub dir: Option<PathBuf>,
     pub name: Option<String>,
     pub profiles: Vec<String>,
+    /// These services get another number of containers than their files say.
+    pub replicas: BTreeMap<String, u32>,
 }
 
 /// Files that are merged, and what gives them their meaning.
@@ -113,7 +121,7 @@ fn with_env_files(
     if named.is_empty() && !is_disabled && dir.join(".env").is_file() {
         read_env_file(&dir.join(".env"), variables, &mut values)?;
     }
-    Ok(variables.or(&values))
+    variables.or(&values).map_err(|why| unusable(dir, &why))
 }
 
 pub(super) fn read_env_file(
@@ -121,11 +129,21 @@ pub(super) fn read_env_file(
     variables: &Variables,
     values: &mut Values,
 ) -> Result<(), Failure> {
-    variables.read_assignments(&read(file)?, values).map_err(|mistake| unusable(file, &mistake))
+    let text = read(file, &variables.allowance)?;
+    variables.read_assignments(&text, values).map_err(|mistake| unusable(file, &mistake))
 }
 
-pub(super) fn read(file: &Path) -> Result<String, Failure> {
-    read_text(file, FileLimit::SETTINGS).map_err(|error| unusable(file, &error))
+pub(super) fn read(file: &Path, allowance: &Allowance) -> Result<String, Failure> {
+    let text = read_text(file, FileLimit::SETTINGS);
+    // A file that is refused may have been read up to the limit.
+    let bytes = match &text {
+        Ok(text) => (text.len() + text.lines().count() * BYTES_OF_LINE) as u64,
+        Err(error) if error.kind() == ErrorKind::FileTooLarge => LARGEST_FILE,
+        Err(_) => file.metadata().map_or(0, |found| found.len().min(LARGEST_FILE)),
+    };
+    let spent = allowance.spend(BYTES_OF_OPENING + bytes as usize, "this file");
+    let text = text.map_err(|error| unusable(file, &error))?;
+    spent.map(|()| text).map_err(|why| unusable(file, &why))
 }
 
 pub(super) fn unusable(file: &Path, why: &dyn std::fmt::Display) -> Failure {

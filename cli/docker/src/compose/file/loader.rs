@@ -1,15 +1,18 @@
 //! Merges the files of a project, with those that they name by `include` and `extends`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use kraft_formats::yaml::{self, Entry, Mistake, Node};
 use kraft_output::Failure;
 
-use super::discovery::{Found, Sources, read, read_env_file, unusable};
-use super::service::{Service, is_reset, kept, left_out};
+use super::allowance::{Allowance, too_large};
+use super::discovery::{Found, Sources, read, unusable};
+use super::environment::inherit_variables;
+use super::keys;
+use super::service::{Service, is_reset, kept};
 use super::values::{field, flag, is_map, resolve, text_of, text_or_field, texts};
-use super::variables::{Values, Variables};
+use super::variables::Variables;
 use crate::compose::lifetime::Lifetime;
 
 /// A longer chain of `include` or `extends` is taken for a circle.
@@ -25,6 +28,8 @@ pub(crate) struct Definitions {
     pub networks: Vec<String>,
     /// Each service that mounts one of these volumes gets its warning.
     pub volume_warnings: BTreeMap<String, String>,
+    /// These concern no service. Each has its file and line.
+    pub(super) warnings: BTreeSet<String>,
 }
 
 pub(crate) enum FileContent {
@@ -56,10 +61,15 @@ impl From<Failure> for Fault {
 }
 
 impl Document {
-    pub(super) fn read_all(files: &[PathBuf]) -> Result<Vec<Document>, Failure> {
+    pub(super) fn read_all(
+        files: &[PathBuf],
+        allowance: &Allowance,
+    ) -> Result<Vec<Document>, Failure> {
         let mut documents = Vec::new();
         for file in files {
-            for root in yaml::parse(&read(file)?).map_err(|mistake| unusable(file, &mistake))? {
+            let roots = yaml::parse(&read(file, allowance)?);
+            for root in roots.map_err(|mistake| unusable(file, &mistake))? {
+                allowance.spend(root.bytes(), "this file").map_err(|why| unusable(file, &why))?;
                 documents.push(Document { file: file.clone(), root });
             }
         }
@@ -77,6 +87,10 @@ impl Document {
         }
     }
 
+    fn warning(&self, remark: &Mistake) -> String {
+        format!("{}, {remark}", self.file.display())
+    }
+
     fn service(&self, name: &str) -> Option<&Node> {
         field(field(&self.root, "services")?, name)
     }
@@ -88,6 +102,8 @@ struct Scope<'a> {
     document: &'a Document,
     dir: &'a Path,
     variables: &'a Variables,
+    /// The services of the files that the document includes.
+    included: &'a BTreeMap<String, Service>,
     /// How many steps of `include` and `extends` have led here.
     depth: usize,
 }
@@ -113,28 +129,35 @@ impl Definitions {
         let Found { dir, variables, .. } = found;
         for mut document in documents {
             document.fill(variables)?;
-            let scope = Scope { document: &document, dir, variables, depth };
+            let included = &BTreeMap::new();
+            let scope = Scope { document: &document, dir, variables, included, depth };
             definitions.apply(scope).map_err(|fault| document.failure(fault))?;
         }
-        for service in definitions.services.values_mut() {
-            complete_environment(service, variables);
+        for (name, service) in &mut definitions.services {
+            inherit_variables(service, variables).map_err(|why| too_large(name, why))?;
         }
         Ok(definitions)
     }
 
     fn apply(&mut self, scope: Scope<'_>) -> Result<(), Fault> {
         let root = &scope.document.root;
+        let mut included = Definitions::default();
         if let Some(includes) = field(root, "include") {
-            for include in includes.items("include")? {
-                self.include(include, scope)?;
+            // In Docker's compose, an earlier one overrides the later ones.
+            for include in includes.items("include")?.iter().rev() {
+                included.merge(Definitions::of_include(include, scope)?);
             }
         }
+        let services = std::mem::take(&mut included.services);
+        self.merge(included);
+        let mut remarks = Vec::new();
         for Entry { key, line, value } in root.entries("a compose file")? {
+            keys::check_below(key, value, &mut remarks);
             match key.as_str() {
-                "services" => self.add_services(value, scope)?,
+                "services" => self.add_services(value, Scope { included: &services, ..scope })?,
                 "configs" => add_contents(&mut self.configs, value.entries(key)?, scope)?,
                 "secrets" => add_contents(&mut self.secrets, value.entries(key)?, scope)?,
-                "volumes" => self.add_volumes(value.entries(key)?, &scope.document.file),
+                "volumes" => self.add_volumes(value.entries(key)?, scope.document),
                 "networks" => {
                     self.networks.extend(value.entries(key)?.iter().map(|entry| entry.key.clone()))
                 }
@@ -148,17 +171,38 @@ impl Definitions {
                 }
             }
         }
+        // As in Docker's compose, a tag on a whole service does not reach an included file.
+        for (name, service) in services {
+            if scope.document.service(&name).is_none_or(is_reset) {
+                self.services.entry(name).or_default().merge(service);
+            }
+        }
+        self.warnings.extend(remarks.iter().map(|remark| scope.document.warning(remark)));
         Ok(())
     }
 
-    fn add_volumes(&mut self, volumes: &[Entry], file: &Path) {
+    /// Where both have a value, that of `over` counts.
+    fn merge(&mut self, over: Definitions) {
+        for (name, service) in over.services {
+            self.services.entry(name).or_default().merge(service);
+        }
+        self.configs.extend(over.configs);
+        self.secrets.extend(over.secrets);
+        self.volumes.extend(over.volumes);
+        self.volume_warnings.extend(over.volume_warnings);
+        self.networks.extend(over.networks);
+        self.warnings.extend(over.warnings);
+    }
+
+    fn add_volumes(&mut self, volumes: &[Entry], document: &Document) {
         for Entry { key, value, .. } in volumes {
             let is_external = field(value, "external")
                 .is_some_and(|external| !matches!(flag(external), Ok(false)));
             let lifetime = if is_external { Lifetime::External } else { Lifetime::Named };
             self.volumes.insert(key.clone(), lifetime);
-            if let Some(remark) = left_out(value, "driver_opts") {
-                self.volume_warnings.insert(key.clone(), format!("{}, {remark}", file.display()));
+            if let Some(options) = field(value, "driver_opts") {
+                let remark = options.mistake("kraft leaves out the key 'driver_opts'");
+                self.volume_warnings.insert(key.clone(), document.warning(&remark));
             }
         }
     }
@@ -168,18 +212,15 @@ impl Definitions {
             if is_reset(value) {
                 self.services.remove(key);
             } else {
-                apply_service(
-                    kept(self.services.entry(key.clone()).or_default(), value),
-                    value,
-                    scope,
-                )?;
+                let service = kept(self.services.entry(key.clone()).or_default(), value);
+                apply_service(service, key, value, scope)?;
             }
         }
         Ok(())
     }
 
     /// An included file is a project of its own, with its directory and its `.env`.
-    fn include(&mut self, include: &Node, scope: Scope<'_>) -> Result<(), Fault> {
+    fn of_include(include: &Node, scope: Scope<'_>) -> Result<Definitions, Fault> {
         let paths = |node: Option<&Node>| {
             let written = node.map(texts).transpose()?.unwrap_or_default();
             Ok::<_, Mistake>(Vec::from_iter(written.into_iter().map(PathBuf::from)))
@@ -191,31 +232,44 @@ impl Definitions {
             ..Sources::default()
         };
         let found = sources.locate(scope.dir, scope.variables)?;
-        let included = Definitions::load(
-            Document::read_all(&found.files)?,
-            &found,
-            scope.next_depth(include)?,
-        )?;
-        self.services.extend(included.services);
-        self.configs.extend(included.configs);
-        self.secrets.extend(included.secrets);
-        self.volumes.extend(included.volumes);
-        self.volume_warnings.extend(included.volume_warnings);
-        self.networks.extend(included.networks);
-        Ok(())
+        let documents = Document::read_all(&found.files, &scope.variables.allowance)?;
+        Ok(Definitions::load(documents, &found, scope.next_depth(include)?)?)
     }
 }
 
-fn apply_service(service: &mut Service, node: &Node, scope: Scope<'_>) -> Result<(), Fault> {
+/// Applies what a document says of a service: first the one that it extends, then the included
+/// files, then its keys.
+fn apply_service(
+    service: &mut Service,
+    name: &str,
+    node: &Node,
+    scope: Scope<'_>,
+) -> Result<(), Fault> {
     if let Some(extends) = field(node, "extends") {
         extend(service, extends, Scope { depth: scope.next_depth(extends)?, ..scope })?;
     }
+    if let Some(included) = scope.included.get(name) {
+        add_included(service, included, node, scope)?;
+    }
     let mut remarks = Vec::new();
     for entry in node.entries("a service")? {
-        service.apply(entry, scope.dir, &mut remarks)?;
+        service.apply(entry, scope.dir, &scope.variables.allowance, &mut remarks)?;
+        keys::check_in_service(entry, &mut remarks);
     }
-    let file = scope.document.file.display();
-    service.warnings.extend(remarks.iter().map(|remark| format!("{file}, {remark}")));
+    service.warnings.extend(remarks.iter().map(|remark| scope.document.warning(remark)));
+    Ok(())
+}
+
+/// `reference` is the place in the document that needs a copy of the included service.
+fn add_included(
+    service: &mut Service,
+    included: &Service,
+    reference: &Node,
+    scope: Scope<'_>,
+) -> Result<(), Mistake> {
+    let spent = scope.variables.allowance.spend(included.bytes, "this service");
+    spent.map_err(|why| reference.mistake(why))?;
+    service.merge(included.clone());
     Ok(())
 }
 
@@ -224,15 +278,21 @@ fn extend(service: &mut Service, extends: &Node, scope: Scope<'_>) -> Result<(),
     let missing = || extends.mistake(format!("there is no service '{name}' to extend"));
     let file = text_of(extends, "file")?;
     if file.is_empty() {
-        return apply_service(service, scope.document.service(&name).ok_or_else(missing)?, scope);
+        return match (scope.document.service(&name), scope.included.get(&name)) {
+            (Some(base), _) => apply_service(service, &name, base, scope),
+            (None, Some(included)) => Ok(add_included(service, included, extends, scope)?),
+            (None, None) => Err(missing().into()),
+        };
     }
-    let mut document =
-        Document::read_all(&[resolve(scope.dir, file)])?.pop().ok_or_else(missing)?;
+    let mut documents =
+        Document::read_all(&[resolve(scope.dir, file)], &scope.variables.allowance)?;
+    let mut document = documents.pop().ok_or_else(missing)?;
     document.fill(scope.variables)?;
     let dir = document.file.parent().unwrap_or(scope.dir);
     let base = document.service(&name).ok_or_else(missing)?;
-    let applied = apply_service(service, base, Scope { document: &document, dir, ..scope });
-    Ok(applied.map_err(|fault| document.failure(fault))?)
+    // Docker's compose does not follow the `include` of such a file.
+    let scope = Scope { document: &document, dir, included: &BTreeMap::new(), ..scope };
+    Ok(apply_service(service, &name, base, scope).map_err(|fault| document.failure(fault))?)
 }
 
 /// One that is external, or whose variable is not set, has no content. That is an error only for a service that needs it.
@@ -246,46 +306,12 @@ fn add_contents(
             FileContent::Path(resolve(scope.dir, text_of(value, "file")?))
         } else if field(value, "content").is_some() {
             FileContent::Text(text_of(value, "content")?)
-        } else if let Some(text) = scope.variables.values.get(&text_of(value, "environment")?) {
-            FileContent::Text(text.clone())
         } else {
-            continue;
+            let variable = scope.variables.copy_of(&text_of(value, "environment")?);
+            let Some(text) = variable.map_err(|why| value.mistake(why))? else { continue };
+            FileContent::Text(text)
         };
         contents.insert(key.clone(), content);
-    }
-    Ok(())
-}
-
-/// Gives values to the variables without one, and adds those of the service's files.
-fn complete_environment(service: &mut Service, variables: &Variables) {
-    let mut own = Values::new();
-    for (name, value) in &mut service.environment {
-        if value.is_none() {
-            *value = variables.values.get(name).cloned();
-        }
-        own.extend(value.clone().map(|value| (name.clone(), value)));
-    }
-    let mut values = Values::new();
-    for file in std::mem::take(&mut service.env_files) {
-        let result = match file.is_raw {
-            _ if !file.is_required && !file.path.exists() => Ok(()),
-            true => read_raw(&file.path, &mut values),
-            false => read_env_file(&file.path, &variables.or(&own), &mut values),
-        };
-        if let Err(failure) = result {
-            service.obstacle =
-                Some(format!("its env_file '{}': {}", file.path.display(), failure.reason()));
-        }
-    }
-    for (name, value) in values {
-        service.environment.entry(name).or_insert(Some(value));
-    }
-}
-
-fn read_raw(file: &Path, values: &mut Values) -> Result<(), Failure> {
-    for line in read(file)?.lines().map(str::trim_start).filter(|line| !line.starts_with('#')) {
-        values
-            .extend(line.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned())));
     }
     Ok(())
 }

@@ -1,10 +1,16 @@
 //! Reads a compose project. `docker compose config` is the reference for what its files mean.
 //!
-//! `discovery` finds the files, `variables` fills in `${NAME}`, and `loader` merges them, key by key, into each
-//! `service`. The crates for this format know neither variables nor merging, which are most of the work.
+//! `discovery` finds the files, `variables` fills in `${NAME}`, and `loader` merges them, key by
+//! key, into each `service`. `keys` warns of what is left out, and `allowance` limits what the
+//! files expand to. The crates for this format know neither variables nor merging, which are most
+//! of the work.
 
+mod allowance;
 mod discovery;
+mod environment;
+mod keys;
 mod loader;
+mod merge;
 mod service;
 mod values;
 mod variables;
@@ -14,6 +20,7 @@ use std::path::PathBuf;
 use kraft_output::{Failure, notice};
 use serde_json::{Value, json};
 
+use self::allowance::{Allowance, MOST_CONTAINERS, MOST_PORTS, too_large};
 pub use self::discovery::Sources;
 use self::discovery::{Found, unusable};
 pub(super) use self::loader::FileContent;
@@ -33,19 +40,40 @@ pub struct Project {
 impl Project {
     pub fn load(sources: &Sources) -> Result<Project, Failure> {
         let mut found = sources.find()?;
-        let documents = Document::read_all(&found.files)?;
+        let documents = Document::read_all(&found.files, &found.variables.allowance)?;
         let name = match &sources.name {
             Some(name) => checked(name)?,
             None => name_in(&found, &documents)?,
         };
         found.variables.values.insert(NAME_VARIABLE.to_owned(), name.clone());
-        let defined = Definitions::load(documents, &found, 0);
+        let defined = Definitions::load(documents, &found, 0).and_then(|mut defined| {
+            for (name, service) in &mut defined.services {
+                environment::add_env_files(name, service, &found.variables)?;
+            }
+            Ok(defined)
+        });
         for name in found.variables.unset.take() {
             notice(&format!("warning: the variable {name} is not set, and counts as empty"));
         }
         let mut defined = defined?;
+        for warning in &defined.warnings {
+            notice(&format!("warning: {warning}"));
+        }
+        for (name, replicas) in &sources.replicas {
+            let service = defined.services.get_mut(name).ok_or_else(|| {
+                Failure::new(format!("there is no service '{name}'"))
+                    .next("'kraft compose config --services' lists them")
+            })?;
+            service.replicas = Some(*replicas);
+        }
+        check_replicas(&defined, &found.variables.allowance)?;
         for service in defined.services.values_mut() {
             add_implied(service);
+            if service.ports.len() > MOST_PORTS {
+                let why =
+                    format!("its 'ports' are more than the {MOST_PORTS} that kraft publishes");
+                service.obstacle = Some(why);
+            }
             for mount in &service.volumes {
                 service.warnings.extend(defined.volume_warnings.get(&mount.source).cloned());
             }
@@ -65,13 +93,19 @@ impl Project {
             return checked(name);
         }
         let found = sources.find()?;
-        name_in(&found, &Document::read_all(&found.files)?)
+        name_in(&found, &Document::read_all(&found.files, &found.variables.allowance)?)
     }
 
     /// Whether a service starts without being named.
     pub(super) fn is_enabled(&self, service: &Service) -> bool {
         let enables = |profile: &String| profile == "*" || service.profiles.contains(profile);
         service.profiles.is_empty() || self.profiles.iter().any(enables)
+    }
+
+    /// The names of the services that start without being named.
+    pub fn enabled_services(&self) -> impl Iterator<Item = &str> {
+        let services = self.defined.services.iter();
+        services.filter(|(_, service)| self.is_enabled(service)).map(|(name, _)| name.as_str())
     }
 
     /// The enabled services in the form of `docker compose config`, with the keys that kraft uses.
@@ -93,6 +127,24 @@ impl Project {
         }
         json!({ "name": self.name, "services": services })
     }
+}
+
+fn check_replicas(defined: &Definitions, allowance: &Allowance) -> Result<(), Failure> {
+    let mut containers = 0;
+    for (name, service) in &defined.services {
+        let replicas = service.replicas.unwrap_or(1).max(1);
+        containers += u64::from(replicas);
+        if containers > MOST_CONTAINERS {
+            let why = format!(
+                "with its 'replicas' or 'scale' of {replicas} the project has more than \
+                 {MOST_CONTAINERS} containers, which is kraft's limit"
+            );
+            return Err(too_large(name, why));
+        }
+        let copies = service.bytes.saturating_mul(replicas as usize - 1);
+        allowance.spend(copies, "its 'replicas'").map_err(|why| too_large(name, why))?;
+    }
+    Ok(())
 }
 
 /// Adds the default network, and the dependencies that other keys imply.

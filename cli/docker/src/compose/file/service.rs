@@ -7,32 +7,17 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use kraft_formats::yaml::{Content, Entry, Mistake, Node};
-use kraft_model::metadata::config::{did_you_mean, nearest};
 use serde::Serialize;
 use serde_json::{Value, json};
 
+use super::allowance::Allowance;
 use super::values::{
-    self, Mount, Port, field, flag, is_map, named, number, one_or_list, optional_text, resolve,
-    text, text_of, text_or_field, texts, words,
+    self, Mount, Port, add_new, field, flag, is_map, named, number, one_or_list, optional_text,
+    put_mounts, resolve, text, text_of, text_or_field, texts, words,
 };
 use crate::go::parse_duration;
 
-/// These keys, and those that begin like them, concern only real containers.
-const WITHOUT_EFFECT: &str = "x- annotations attach blkio_ cap_ cgroup cpu credential_spec develop device dns domainname \
-    expose gpus group_add init ipc isolation label logging mac_address mem models oom_ pid platform privileged pull_ \
-    read_only runtime security_opt shm_size stop_ storage_opt sysctls tmpfs ulimits use_api_socket user uts";
-const OFTEN_MISTYPED: [&str; 8] = [
-    "environment",
-    "depends_on",
-    "ports",
-    "volumes",
-    "networks",
-    "healthcheck",
-    "command",
-    "image",
-];
-
-#[derive(Default, Serialize)]
+#[derive(Clone, Default, Serialize)]
 pub(crate) struct Service {
     pub image: Option<String>,
     pub container_name: Option<String>,
@@ -73,8 +58,12 @@ pub(crate) struct Service {
     /// Why it cannot start. That does not hinder the other services.
     #[serde(skip)]
     pub obstacle: Option<String>,
+    /// About how much memory it takes, which each copy and each replica takes again.
+    #[serde(skip)]
+    pub(super) bytes: usize,
 }
 
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct EnvFile {
     pub path: PathBuf,
     pub is_required: bool,
@@ -102,7 +91,7 @@ pub(crate) enum Condition {
     Completed,
 }
 
-#[derive(Default, Serialize)]
+#[derive(Clone, Default, Serialize)]
 pub(crate) struct Endpoint {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub aliases: Vec<String>,
@@ -128,12 +117,14 @@ impl Service {
         &mut self,
         entry: &Entry,
         dir: &Path,
+        allowance: &Allowance,
         remarks: &mut Vec<Mistake>,
     ) -> Result<(), Mistake> {
         let emptied =
             Node { line: entry.line, tag: entry.value.tag.clone(), content: Content::Null };
         let node = if is_reset(&entry.value) { &emptied } else { &entry.value };
         let key = entry.key.as_str();
+        self.grow(node.bytes(), allowance, node, &format!("'{key}'"))?;
         match key {
             "image" => self.image = optional_text(node)?,
             "container_name" => self.container_name = optional_text(node)?,
@@ -149,7 +140,7 @@ impl Service {
             "links" => kept(&mut self.links, node).extend(texts(node)?),
             "environment" => add_variables(kept(&mut self.environment, node), node)?,
             "env_file" => add_env_files(kept(&mut self.env_files, node), node, dir)?,
-            "ports" => add_ports(kept(&mut self.ports, node), node, remarks)?,
+            "ports" => self.add_ports(node, allowance, remarks)?,
             "volumes" => add_mounts(kept(&mut self.volumes, node), node, dir, remarks)?,
             "depends_on" => add_dependencies(kept(&mut self.depends_on, node), node)?,
             "healthcheck" => add_healthcheck(kept(&mut self.healthcheck, node), node)?,
@@ -161,9 +152,6 @@ impl Service {
                 let commands = kept(&mut self.post_start, node);
                 for hook in node.items(key)? {
                     commands.extend(words(field(hook, "command").unwrap_or(hook), remarks)?);
-                    remarks.extend(
-                        ["environment", "working_dir"].iter().filter_map(|key| left_out(hook, key)),
-                    );
                 }
             }
             "scale" => self.replicas = Some(number(node)?),
@@ -171,24 +159,45 @@ impl Service {
                 let replicas = field(node, "replicas").map(number).transpose()?;
                 self.replicas = replicas.or(*kept(&mut self.replicas, node));
             }
-            // The loader has applied it.
-            "extends" => {}
-            _ if WITHOUT_EFFECT.split(' ').any(|known| key.starts_with(known)) => {}
-            _ => {
-                let hint = did_you_mean(nearest(key, OFTEN_MISTYPED.into_iter()));
-                remarks.push(Mistake {
-                    line: entry.line,
-                    why: format!("kraft leaves out the key '{key}'{hint}"),
-                });
-            }
+            // The loader applies `extends`, and `keys` knows which others are left out.
+            _ => {}
         }
         Ok(())
     }
-}
 
-/// Returns a remark if `node` has this key, which kraft does not obey.
-pub(super) fn left_out(node: &Node, key: &str) -> Option<Mistake> {
-    Some(field(node, key)?.mistake(format!("kraft leaves out the key '{key}'")))
+    /// Notes that the service takes more memory for `purpose`, which is written at `node`.
+    pub(super) fn grow(
+        &mut self,
+        bytes: usize,
+        allowance: &Allowance,
+        node: &Node,
+        purpose: &str,
+    ) -> Result<(), Mistake> {
+        self.bytes += bytes;
+        allowance.spend(bytes, purpose).map_err(|why| node.mistake(why))
+    }
+
+    fn add_ports(
+        &mut self,
+        node: &Node,
+        allowance: &Allowance,
+        remarks: &mut Vec<Mistake>,
+    ) -> Result<(), Mistake> {
+        let mut added = Vec::new();
+        for item in node.items("ports")? {
+            let ports = values::ports(item)?;
+            self.grow(ports.len() * item.bytes(), allowance, item, "these ports")?;
+            if let Some(Port { host_ip, .. }) = ports.first()
+                && !["", "127.0.0.1"].contains(&host_ip.as_str())
+            {
+                let why = format!("kraft publishes this port only on localhost, not on {host_ip}");
+                remarks.push(item.mistake(why));
+            }
+            added.extend(ports);
+        }
+        add_new(kept(&mut self.ports, node), added);
+        Ok(())
+    }
 }
 
 fn add_variables(
@@ -217,42 +226,21 @@ fn add_env_files(files: &mut Vec<EnvFile>, node: &Node, dir: &Path) -> Result<()
     Ok(())
 }
 
-fn add_ports(
-    ports: &mut Vec<Port>,
-    node: &Node,
-    remarks: &mut Vec<Mistake>,
-) -> Result<(), Mistake> {
-    for item in node.items("ports")? {
-        let mut added = values::ports(item)?;
-        if let Some(Port { host_ip, .. }) = added.first()
-            && !["", "127.0.0.1"].contains(&host_ip.as_str())
-        {
-            remarks.push(
-                item.mistake(format!(
-                    "kraft publishes this port only on localhost, not on {host_ip}"
-                )),
-            );
-        }
-        added.retain(|port| !ports.contains(port));
-        ports.extend(added);
-    }
-    Ok(())
-}
-
 fn add_mounts(
     mounts: &mut Vec<Mount>,
     node: &Node,
     dir: &Path,
     remarks: &mut Vec<Mistake>,
 ) -> Result<(), Mistake> {
+    let mut added = Vec::new();
     for item in node.items("volumes")? {
         let mount = values::mount(item, dir)?;
-        remarks.extend(field(item, "volume").and_then(|volume| left_out(volume, "subpath")));
-        match mounts.iter_mut().find(|earlier| earlier.target == mount.target) {
-            Some(earlier) => *earlier = mount,
-            None => mounts.push(mount),
+        if !["bind", "volume", "tmpfs", ""].contains(&mount.kind.as_str()) {
+            remarks.push(item.mistake(format!("kraft has no mounts of the type '{}'", mount.kind)));
         }
+        added.push(mount);
     }
+    put_mounts(mounts, added);
     Ok(())
 }
 

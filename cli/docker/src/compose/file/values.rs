@@ -1,11 +1,15 @@
 //! The values that compose files write in a short or a long form: commands, ports, mounts, and lists of assignments.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path, PathBuf};
 
 use kraft_formats::yaml::{Content, Mistake, Node};
 use serde::Serialize;
 
-#[derive(Clone, PartialEq, Serialize)]
+/// Each port of a range has a copy of its address. The longest name of a host has 253 letters.
+const LONGEST_ADDRESS: usize = 253;
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub(crate) struct Port {
     pub target: u16,
     /// A port of this machine, a range from which one is taken, or nothing for any.
@@ -128,8 +132,9 @@ pub(super) fn resolve(dir: &Path, written: impl AsRef<Path>) -> PathBuf {
     path
 }
 
-/// The words of `command` or `entrypoint`. A text is split as by a shell, and ends at an operator such as `&&`, which
-/// leaves a remark.
+/// The words of `command` or `entrypoint`. A text is split as by go-shellwords: nearly as by a
+/// shell, but `\n` and `\t` are escapes, and it ends at an operator such as `&&`, which leaves a
+/// remark.
 pub(super) fn words(
     node: &Node,
     remarks: &mut Vec<Mistake>,
@@ -139,14 +144,28 @@ pub(super) fn words(
     }
     let Some(line) = optional_text(node)? else { return Ok(None) };
     let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None);
+    // This is the letter that closes the `$(` or the backtick within which a word goes on.
+    let mut group_end = None;
     let mut letters = line.chars();
     while let Some(letter) = letters.next() {
         match (quote, letter) {
             (Some(open), _) if letter == open => quote = None,
-            (None | Some('"'), '\\') => word.get_or_insert_default().extend(letters.next()),
-            (None, '"' | '\'') => {
+            (None | Some('"'), '\\') => {
+                word.get_or_insert_default().extend(letters.next().map(unescaped))
+            }
+            (None, '"' | '\'') if group_end != Some(')') => {
                 word.get_or_insert_default();
                 quote = Some(letter);
+            }
+            (None, _) if group_end.is_some() => {
+                group_end.take_if(|end| *end == letter);
+                word.get_or_insert_default().push(letter);
+            }
+            (None, '`' | '(') => {
+                let word = word.get_or_insert_default();
+                let is_substitution = letter == '(' && word.ends_with('$');
+                group_end = if letter == '`' { Some('`') } else { is_substitution.then_some(')') };
+                word.push(letter);
             }
             (None, ' ' | '\t' | '\r' | '\n') => words.extend(word.take()),
             (None, ';' | '&' | '|' | '<' | '>') => {
@@ -161,11 +180,19 @@ pub(super) fn words(
             _ => word.get_or_insert_default().push(letter),
         }
     }
-    if let Some(open) = quote {
+    if let Some(open) = quote.or(group_end) {
         return Err(node.mistake(format!("the command lacks a closing {open}")));
     }
     words.extend(word);
     Ok(Some(words))
+}
+
+fn unescaped(letter: char) -> char {
+    match letter {
+        'n' => '\n',
+        't' => '\t',
+        other => other,
+    }
 }
 
 /// One item of `ports`: `[[ADDRESS:]PUBLISHED:]TARGET[/PROTOCOL]` with numbers or ranges, or a mapping.
@@ -189,17 +216,18 @@ pub(super) fn ports(node: &Node) -> Result<Vec<Port>, Mistake> {
     let mut parts = addresses.rsplitn(3, ':');
     let [targets, published, host_ip] = [(); 3].map(|()| parts.next().unwrap_or_default());
     let targets = range(targets)?;
-    let mut each_published = vec![published.to_owned(); targets.len()];
-    if !published.is_empty() {
-        let published = range(published)?;
-        if targets.len() > 1 {
-            each_published = published.map(|port| port.to_string()).collect();
-        }
-    }
+    let each_published = match (published, targets.len()) {
+        ("", count) => vec![String::new(); count],
+        (_, 1) => range(published).map(|_| vec![published.to_owned()])?,
+        _ => range(published)?.map(|port| port.to_string()).collect(),
+    };
     if each_published.len() != targets.len() || !matches!(&protocol[..], "tcp" | "udp" | "sctp") {
         return Err(invalid());
     }
     let host_ip = host_ip.trim_matches(['[', ']']);
+    if host_ip.len() > LONGEST_ADDRESS {
+        return Err(invalid());
+    }
     let port = |(target, published)| Port {
         target,
         published,
@@ -235,4 +263,23 @@ pub(super) fn mount(node: &Node, dir: &Path) -> Result<Mount, Mistake> {
     }
     let target = resolve(Path::new("/"), target).display().to_string();
     Ok(Mount { kind, source, target, is_read_only })
+}
+
+/// Appends the items that the list lacks.
+pub(super) fn add_new<T: Clone + Ord>(list: &mut Vec<T>, mut items: Vec<T>) {
+    let mut known = BTreeSet::from_iter(list.iter().cloned());
+    items.retain(|item| known.insert(item.clone()));
+    list.extend(items);
+}
+
+/// Adds mounts. Each takes the place of an earlier one with the same target.
+pub(super) fn put_mounts(mounts: &mut Vec<Mount>, added: Vec<Mount>) {
+    let mut places = BTreeMap::from_iter(mounts.iter().map(|mount| mount.target.clone()).zip(0..));
+    for mount in added {
+        let place = *places.entry(mount.target.clone()).or_insert(mounts.len());
+        match mounts.get_mut(place) {
+            Some(earlier) => *earlier = mount,
+            None => mounts.push(mount),
+        }
+    }
 }

@@ -6,6 +6,8 @@ use std::rc::Rc;
 
 use kraft_formats::yaml::{Content, Mistake, Node};
 
+use super::allowance::Allowance;
+
 /// A default may have variables with defaults, and the code for that is recursive.
 const DEPTH: usize = 32;
 
@@ -16,6 +18,8 @@ pub(super) struct Variables {
     pub values: Values,
     /// The names that were used without a value or a default. Copies share them.
     pub unset: Rc<RefCell<BTreeSet<String>>>,
+    /// It is that of the whole project, and goes wherever its variables do.
+    pub allowance: Allowance,
 }
 
 impl Variables {
@@ -32,19 +36,30 @@ impl Variables {
         self.values.get(name).map(String::as_str).filter(|value| !value.is_empty())
     }
 
+    /// The value of a variable that is passed on under its name.
+    pub(super) fn copy_of(&self, name: &str) -> Result<Option<String>, String> {
+        let Some(value) = self.values.get(name) else { return Ok(None) };
+        self.allowance.spend(value.len(), &format!("the variable {name}"))?;
+        Ok(Some(value.clone()))
+    }
+
     /// The same with more variables, which replace none.
-    pub(super) fn or(&self, more: &Values) -> Variables {
-        let mut values = more.clone();
-        values.extend(self.values.clone());
-        Variables { values, unset: Rc::clone(&self.unset) }
+    pub(super) fn or(&self, more: &Values) -> Result<Variables, String> {
+        let mut all = self.clone();
+        for (name, value) in more {
+            all.values.entry(name.clone()).or_insert_with(|| value.clone());
+        }
+        let sizes = all.values.iter().map(|(name, value)| name.len() + value.len());
+        self.allowance.spend(sizes.sum(), "its variables")?;
+        Ok(all)
     }
 
     /// Replaces the variables in all values of a tree. Keys stay as they are.
     pub(super) fn fill(&self, node: &mut Node) -> Result<(), Mistake> {
         match &mut node.content {
             Content::Plain(text) | Content::Quoted(text) if text.contains('$') => {
-                let filled =
-                    self.substitute(text, 0).map_err(|why| Mistake { line: node.line, why })?;
+                let filled = self.substitute(text, &Values::new(), 0);
+                let filled = filled.map_err(|why| Mistake { line: node.line, why })?;
                 node.content = Content::Quoted(filled);
                 Ok(())
             }
@@ -56,7 +71,8 @@ impl Variables {
         }
     }
 
-    fn substitute(&self, text: &str, depth: usize) -> Result<String, String> {
+    /// `more` has further variables, which replace none.
+    fn substitute(&self, text: &str, more: &Values, depth: usize) -> Result<String, String> {
         if depth > DEPTH {
             return Err(format!("variables are nested more than {DEPTH} times"));
         }
@@ -66,13 +82,13 @@ impl Variables {
             let name = name_at(after);
             if let Some(inner) = after.strip_prefix('{') {
                 let end = closing_brace(inner).ok_or("a '${' lacks its '}'")?;
-                result += &self.evaluate(&inner[..end], depth)?;
+                result += &self.evaluate(&inner[..end], more, depth)?;
                 rest = &inner[end + 1..];
             } else if name.is_empty() {
                 result.push('$');
                 rest = after.strip_prefix('$').unwrap_or(after);
             } else {
-                result += &self.evaluate(name, depth)?;
+                result += &self.evaluate(name, more, depth)?;
                 rest = &after[name.len()..];
             }
         }
@@ -80,13 +96,17 @@ impl Variables {
     }
 
     /// `expression` is what stands between the braces.
-    fn evaluate(&self, expression: &str, depth: usize) -> Result<String, String> {
+    fn evaluate(&self, expression: &str, more: &Values, depth: usize) -> Result<String, String> {
         let name = name_at(expression);
         let rest = &expression[name.len()..];
+        let value = self.values.get(name).or(more.get(name)).map(String::as_str);
+        // A nested default is read once more at each level.
+        let bytes = expression.len() + value.map_or(0, str::len);
+        self.allowance.spend(bytes, &format!("the variable {name}"))?;
         // With a colon, an empty value counts as none.
         let (value, operation) = match rest.strip_prefix(':') {
-            Some(operation) => (self.setting(name), operation),
-            None => (self.values.get(name).map(String::as_str), rest),
+            Some(operation) => (value.filter(|value| !value.is_empty()), operation),
+            None => (value, rest),
         };
         let invalid = || {
             format!("'${{{expression}}}' is no variable of compose: write $$ for the $ of a script")
@@ -95,7 +115,7 @@ impl Variables {
             _ if name.is_empty() => Err(invalid()),
             (Some(("-" | "?", _)), Some(value)) => Ok(value.to_owned()),
             (Some(("-", word)), None) | (Some(("+", word)), Some(_)) => {
-                self.substitute(word, depth + 1)
+                self.substitute(word, more, depth + 1)
             }
             (Some(("+", _)), None) => Ok(String::new()),
             (Some(("?", why)), None) => Err(format!("the variable {name} needs a value. {why}")),
@@ -133,7 +153,9 @@ impl Variables {
             return Err("expected NAME=value".to_owned());
         }
         if written_name == line {
-            values.extend(self.values.get(name).map(|value| (name.to_owned(), value.clone())));
+            if let Some(value) = self.copy_of(name)? {
+                values.insert(name.to_owned(), value);
+            }
             return Ok(next_lines);
         }
         let written = text[written_name.len() + 1..].trim_start_matches([' ', '\t']);
@@ -145,7 +167,7 @@ impl Variables {
             }
         };
         let is_literal = written.starts_with('\'') || !value.contains('$');
-        let value = if is_literal { value } else { self.or(values).substitute(&value, 0)? };
+        let value = if is_literal { value } else { self.substitute(&value, values, 0)? };
         values.insert(name.to_owned(), value);
         Ok(rest)
     }
