@@ -238,7 +238,8 @@ fn masked_fields_still_join_and_nothing_else_changes() {
             .contains("cannot mask 'emial'")
     );
     assert!(source.local.json(&save[..7])["warnings"].to_string().contains("--mask @user"));
-    source.local.run(&save);
+    let said = String::from_utf8(source.local.output(&save).stderr).expect("text");
+    assert!(said.ends_with("text that is not masked in topic 'customers': city\n"), "{said}");
     assert!(!String::from_utf8_lossy(&fs::read(&tar).expect("it is saved")).contains(email));
 
     let masked = Registry::up(&["--combined", "1", "--fixture", &tar]);
