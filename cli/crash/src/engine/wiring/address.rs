@@ -20,6 +20,7 @@ const DEFAULT_PORTS: [(&str, u16); 15] = [
     ("smtp", 25),
     ("nats", 4222),
 ];
+const ORACLE_PORT: u16 = 1521;
 const NO_ADDRESS: &str = "its value has no host and port";
 const SEVERAL_HOSTS: &str = "its value has several hosts, and a proxy stands for one";
 
@@ -50,7 +51,16 @@ impl<'a> Address<'a> {
         if !is_http && let Some(host) = value_of(text, &["host", "server"]) {
             return Address::in_keywords(text, host);
         }
-        if !is_http && value_of(text, &["port"]).is_some() {
+        let has_port = value_of(text, &["port"]).is_some();
+        if !is_http && let Some(source) = value_of(text, &["data source"]) {
+            if has_port || text[source.clone()].contains(',') {
+                return Address::in_keywords(text, source);
+            }
+            // Oracle has `host:port/service` here, and SQLite a file.
+            let end = end_at(text, source.start, &['/']).min(source.end);
+            return Address::in_authority(text, source.start..end, None);
+        }
+        if !is_http && has_port {
             return Err("its value has port=, but no host=");
         }
         // Go's driver for MySQL has `user:password@tcp(host:port)/database`.
@@ -62,6 +72,11 @@ impl<'a> Address<'a> {
             && !scheme.contains('=')
         {
             return Address::in_url(text, scheme);
+        }
+        if text.contains("oracle:thin:")
+            && let Some(at) = text.rfind('@')
+        {
+            return Address::in_oracle(text, at + 1);
         }
         // StackExchange.Redis has `host:port,password=secret`.
         let has_options = text.split(',').skip(1).all(|part| part.contains('='));
@@ -90,12 +105,23 @@ impl<'a> Address<'a> {
         Address::in_authority(text, start..end, default)
     }
 
+    /// Reads `host:port/service` or `host:port:SID` from `start` on.
+    fn in_oracle(text: &'a str, start: usize) -> Result<Address<'a>, &'static str> {
+        let mut end = end_at(text, start, &['/', '?']);
+        let host_end = text[start..end].find(']').map_or(start, |length| start + length);
+        if let Some((colon, _)) = text[host_end..end].match_indices(':').nth(1) {
+            end = host_end + colon;
+        }
+        Address::in_authority(text, start..end, Some(ORACLE_PORT))
+    }
+
     /// Reads `host=db port=5432` of libpq, and `Host=db;Port=5432` of .NET.
     fn in_keywords(text: &'a str, host: Range<usize>) -> Result<Address<'a>, &'static str> {
         // SQL Server has `Server=tcp:db,1433`.
         let value = text[host.clone()].trim_start_matches("tcp:");
         let host = host.end - value.len()..host.end;
         if let Some((name, port)) = value.split_once(',')
+            && let port = port.trim_start()
             && port.parse::<u16>().is_ok()
         {
             return Address::with_port(
@@ -197,22 +223,29 @@ fn end_at(text: &str, start: usize, ends: &[char]) -> usize {
     text[start..].find(ends).map_or(text.len(), |length| start + length)
 }
 
-/// Returns the place of the first value in a list of `key=value` that has one of these keys.
+/// Returns the place of the first value in a list of `key=value` that has one of these keys. Spaces
+/// may surround `=`.
 fn value_of(text: &str, keys: &[&str]) -> Option<Range<usize>> {
-    let mut start = 0;
-    for pair in text.split([' ', ';', '?', '&']) {
-        if let Some((key, value)) = pair.split_once('=')
+    const SEPARATORS: [char; 4] = [' ', ';', '?', '&'];
+    let ends_with_key = |before: &str| {
+        let before = before.trim_end().to_ascii_lowercase();
+        let mut rests = keys.iter().filter_map(|key| before.strip_suffix(key));
+        rests.any(|rest| {
+            let prefix = rest.rsplit(SEPARATORS).next().unwrap_or_default();
             // PDO has its driver before the first key: `pgsql:host=db`.
-            && let Some(name) = key.rsplit(':').next()
-            && keys.iter().any(|wanted| wanted.eq_ignore_ascii_case(name))
-        {
-            let quote =
-                usize::from(value.len() > 1 && value.starts_with('\'') && value.ends_with('\''));
-            return Some(start + key.len() + 1 + quote..start + pair.len() - quote);
-        }
-        start += pair.len() + 1;
+            prefix.is_empty() || prefix.ends_with(':') && !prefix.contains('=')
+        })
+    };
+    let (sign, _) = text.match_indices('=').find(|(sign, _)| ends_with_key(&text[..*sign]))?;
+    let start = text.len() - text[sign + 1..].trim_start().len();
+    let mut end = end_at(text, start, &SEPARATORS);
+    // SQL Server allows `db, 1433`.
+    if text[start..end].ends_with(',') {
+        end = end_at(text, text.len() - text[end..].trim_start().len(), &SEPARATORS);
     }
-    None
+    let value = &text[start..end];
+    let quote = usize::from(value.len() > 1 && value.starts_with('\'') && value.ends_with('\''));
+    Some(start + quote..end - quote)
 }
 
 #[cfg(test)]
@@ -247,6 +280,19 @@ mod tests {
             ("db:1,password=p,ssl=false", "db", 1, "127.0.0.1:7,password=p,ssl=false"),
             ("pgsql:host=db;port=1", "db", 1, "pgsql:host=127.0.0.1;port=7"),
             ("postgres:///x?host=db&port=1", "db", 1, "postgres:///x?host=127.0.0.1&port=7"),
+            ("Data Source=db,1;User Id=u", "db", 1, "Data Source=127.0.0.1,7;User Id=u"),
+            ("a=b; data source = tcp:db, 1", "db", 1, "a=b; data source = tcp:127.0.0.1, 7"),
+            ("Data Source=db:1/x;User Id=u", "db", 1, "Data Source=127.0.0.1:7/x;User Id=u"),
+            ("Host = db; Port = 1;", "db", 1, "Host = 127.0.0.1; Port = 7;"),
+            (
+                "ghost=a:host=b host = db port= 1",
+                "db",
+                1,
+                "ghost=a:host=b host = 127.0.0.1 port= 7",
+            ),
+            ("jdbc:oracle:thin:@db:1/x", "db", 1, "jdbc:oracle:thin:@127.0.0.1:7/x"),
+            ("jdbc:oracle:thin:u/p@db:1:SID", "db", 1, "jdbc:oracle:thin:u/p@127.0.0.1:7:SID"),
+            ("jdbc:oracle:thin:@db/x", "db", 1521, "jdbc:oracle:thin:@127.0.0.1:7/x"),
             ("5432", "", 5432, "7"),
         ] {
             let address = Address::find(text).expect(text);
@@ -260,6 +306,7 @@ mod tests {
         for (text, why) in [
             ("", "no host"),
             ("db", "no port"),
+            ("Data Source=orders.db", "no port"),
             ("a:1,b:2", "several hosts"),
             ("postgres://db:1/x?port=2", "no host="),
             ("postgres://u:se@cr/et@db/x", "%2F"),
