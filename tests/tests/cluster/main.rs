@@ -13,6 +13,7 @@ mod compose;
 mod compose_confinement;
 mod compose_verdicts;
 mod compose_files;
+mod compose_options;
 mod crash_test;
 mod crash_test_services;
 mod damage;

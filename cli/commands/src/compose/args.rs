@@ -1,5 +1,6 @@
 //! The command line of `kraft compose`, which has the names of Docker's.
 
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 
 use kraft_local::target::Dir;
@@ -47,6 +48,9 @@ pub(super) enum Action {
         /// All containers of the project are removed anyway
         #[arg(long, hide = true)]
         remove_orphans: bool,
+        /// Stand-ins have no images to remove
+        #[arg(long, hide = true, value_parser = ["local", "all"])]
+        rmi: Option<String>,
     },
     /// List the containers that run or have failed
     ///
@@ -60,8 +64,23 @@ pub(super) enum Action {
         /// Print only their ids
         #[arg(long, short)]
         quiet: bool,
+        /// With json, print a line for each container as Docker's compose does: {ID, Name, Service,
+        /// Image, State, Status, Health, ExitCode, Publishers: [{URL, TargetPort, PublishedPort,
+        /// Protocol}]}
+        #[arg(long, value_parser = ["table", "json"])]
+        format: Option<String>,
         #[command(flatten)]
         output: OutputArgs,
+    },
+    /// Print the address at which a port of a service is published
+    Port {
+        /// The service
+        service: String,
+        /// The port in its container
+        port: u16,
+        /// The replica
+        #[arg(long, value_name = "N", default_value = "1")]
+        index: NonZeroUsize,
     },
     /// Show the output of the containers
     Logs(Logs),
@@ -81,6 +100,9 @@ pub(super) enum Action {
         /// It is the only one
         #[arg(long, hide = true, value_parser = ["json"])]
         format: Option<String>,
+        /// Print only their names, one in each line
+        #[arg(long)]
+        services: bool,
     },
     /// Serve the project's containers ('up' starts this)
     #[command(hide = true)]
@@ -118,11 +140,23 @@ pub(super) struct Up {
     /// Replace the containers, and delete the records that are in no named volume
     #[arg(long, short = 'V', conflicts_with = "no_recreate")]
     pub renew_anon_volumes: bool,
+    /// Run this number of containers of a service; may be repeated
+    #[arg(long, value_name = "SERVICE=N", value_parser = replicas)]
+    pub scale: Vec<(String, u32)>,
+    /// Stand-ins have no images to pull
+    #[arg(long, hide = true, value_parser = ["always", "missing", "never", "policy"])]
+    pub pull: Option<String>,
     /// Stand-ins are neither built nor pulled
     #[arg(long, hide = true, aliases = ["no-build", "quiet-pull", "no-color"], action = clap::ArgAction::Count)]
     build: u8,
     #[command(flatten)]
     pub dir: Dir,
+}
+
+fn replicas(text: &str) -> Result<(String, u32), &'static str> {
+    let parsed = text.split_once('=').and_then(|(name, count)| Some((name, count.parse().ok()?)));
+    let (service, count) = parsed.ok_or("expected a service and a number, such as kafka=3")?;
+    Ok((service.to_owned(), count))
 }
 
 #[derive(Debug, clap::Args)]

@@ -1,7 +1,9 @@
 //! `kraft compose`.
 
 mod args;
+mod published;
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -33,7 +35,7 @@ impl ComposeArgs {
             dir: self.project_directory.clone(),
             name: self.project_name.clone(),
             profiles: self.profile.clone(),
-            ..Sources::default()
+            replicas: BTreeMap::new(),
         }
     }
 
@@ -77,8 +79,19 @@ pub fn run(args: &ComposeArgs) -> Result<(), Failure> {
 async fn act(args: &ComposeArgs) -> Result<(), Failure> {
     match &args.action {
         Action::Up(options) => up(args, options).await,
-        Action::Down { volumes, timeout, .. } => down(args, *volumes, *timeout).await,
-        Action::Ps { services, all, quiet, output } => {
+        Action::Down { volumes, timeout, rmi, .. } => {
+            if rmi.is_some() {
+                notice("warning: --rmi removes nothing, because kraft's stand-ins have no images");
+            }
+            down(args, *volumes, *timeout).await
+        }
+        Action::Port { service, port, index } => {
+            let rows = compose::rows(&args.client()?, std::slice::from_ref(service)).await?;
+            line(&published::address(&rows, *index, *port).map_err(|why| {
+                Failure::new(format!("cannot find port {port} of service '{service}'")).because(why)
+            })?)
+        }
+        Action::Ps { services, all, quiet, format, output } => {
             let home = args.home()?;
             let mut rows = match home.engine()? {
                 Some(_) => compose::rows(&Client::of(&home), services).await?,
@@ -88,7 +101,11 @@ async fn act(args: &ComposeArgs) -> Result<(), Failure> {
             if *quiet {
                 return rows.iter().try_for_each(|row| line(&row.id));
             }
-            output.answer(&rows, |rows| table_of(rows))
+            match format.as_deref() {
+                Some("json") => rows.iter().try_for_each(|row| line(&published::as_docker(row))),
+                Some(_) => line(table_of(&rows).trim_end()),
+                None => output.answer(&rows, |rows| table_of(rows)),
+            }
         }
         Action::Logs(logs) => {
             let options = LogOptions {
@@ -114,6 +131,9 @@ async fn act(args: &ComposeArgs) -> Result<(), Failure> {
         Action::Stop(stop) => args.client()?.stop(&stop.services, stop.timeout).await,
         Action::Start { services } => start_again(args, services, None).await,
         Action::Restart(stop) => start_again(args, &stop.services, Some(stop.timeout)).await,
+        Action::Config { services: true, .. } => {
+            Project::load(&args.sources())?.enabled_services().try_for_each(line)
+        }
         // The output is a compose file itself, in which `$$` is a `$`.
         Action::Config { .. } => {
             line(&format!("{:#}", Project::load(&args.sources())?.to_json()).replace('$', "$$"))
@@ -137,7 +157,11 @@ fn table_of(rows: &[ServiceRow]) -> String {
 
 async fn up(args: &ComposeArgs, up: &Up) -> Result<(), Failure> {
     let began = Instant::now();
-    let project = Project::load(&args.sources())?;
+    let replicas = BTreeMap::from_iter(up.scale.clone());
+    let project = Project::load(&Sources { replicas, ..args.sources() })?;
+    if up.pull.as_deref() == Some("always") {
+        notice("warning: --pull fetches nothing, because kraft's stand-ins have no images");
+    }
     kraft_local::target::warn_of_remote_variable();
     let plan = Plan::of(&project, &up.services, !up.no_deps)?;
     let (home, cluster_dir) = (Home::of_project(&project.name)?, cluster_dir(&project, up)?);
@@ -163,6 +187,11 @@ async fn up(args: &ComposeArgs, up: &Up) -> Result<(), Failure> {
         _ => Recreation::IfChanged,
     };
     compose::create(&client, &plan, recreation, up.remove_orphans).await?;
+    let mut unwanted = client.services(&[]).await?;
+    unwanted.retain(|service| up.scale.contains(&(service.clone(), 0)));
+    if !unwanted.is_empty() {
+        client.stop(&unwanted, INTERRUPTION_SECONDS).await?;
+    }
     drop(turn);
     let written = args.written();
     let mut signals = Signals::catch()?;
@@ -231,8 +260,13 @@ async fn start_again(
     services: &[String],
     stop_seconds: Option<u32>,
 ) -> Result<(), Failure> {
-    let (project, client) = (Project::load(&args.sources())?, args.client()?);
+    let (mut sources, client) = (args.sources(), args.client()?);
     let services = client.services(services).await?;
+    // `up --scale` may have made other containers than the files say.
+    for service in &services {
+        *sources.replicas.entry(service.clone()).or_default() += 1;
+    }
+    let project = Project::load(&sources)?;
     let plan = Plan::of(&project, &services, false)?;
     if let Some(seconds) = stop_seconds {
         client.stop(&services, seconds).await?;
