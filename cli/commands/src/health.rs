@@ -90,6 +90,8 @@ fn text(Answer { health, causes }: &Answer) -> String {
         );
     }
     let mut findings = health.problems.iter().chain(&health.hints);
-    text.extend(findings.find_map(|finding| cluster_reminder(&finding.next)));
+    let reminder = findings.find_map(|finding| cluster_reminder(&finding.next));
+    let reminder = reminder.filter(|reminder| !text.contains(reminder));
+    text.extend(reminder);
     text
 }

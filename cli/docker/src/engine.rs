@@ -11,6 +11,7 @@ use std::rc::Rc;
 use std::time::Duration;
 use std::{fs, io};
 
+use kraft_local::cluster::Diagnosis;
 use kraft_local::cluster::Ports;
 use kraft_output::{Context, Failure, notice};
 use serde_json::Value;
@@ -231,6 +232,8 @@ impl Engine {
     pub(crate) async fn remove(&self, container: &Container) {
         self.containers.borrow_mut().retain(|other| other.id != container.id);
         self.execs.borrow_mut().retain(|_, exec| exec.container.id != container.id);
+        // Its log goes with it, and a test that has timed out says nothing of the disk.
+        Diagnosis::of_container(container.dir(), &container.output.borrow().text()).warn();
         self.stop(container, Duration::ZERO).await;
         if let Err(failure) = self.clusters.remove(container) {
             notice(&failure.to_string());

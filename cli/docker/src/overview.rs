@@ -34,6 +34,10 @@ pub(crate) struct Overview {
     pub is_idle: bool,
     /// Whether it also sleeps for ever, and runs nothing in the background.
     pub is_asleep: bool,
+    /// Whether it counts as idle although a command in the background has not ended in its time.
+    pub is_busy: bool,
+    /// Whether its script has not reached a `while true` so far.
+    pub is_before_loop: bool,
     /// The first thing that its script has needed since its start, and that kraft lacks.
     pub lack: Option<String>,
     /// How often the script has needed that.

@@ -11,8 +11,9 @@ pub fn note_chosen_cluster(options: String) {
     OPTIONS.get_or_init(|| options);
 }
 
-/// Returns the reminder to repeat these options, if there are any and `advice` names a command.
+/// Returns the reminder to repeat these options, if there are any and `advice` names a command without `--dir`.
 pub fn cluster_reminder(advice: &str) -> Option<String> {
-    let options = OPTIONS.get().filter(|_| advice.contains("kraft "))?;
+    let options =
+        OPTIONS.get().filter(|_| advice.contains("kraft ") && !advice.contains("--dir"))?;
     Some(format!("note: commands for this cluster need {}", visible(options)))
 }

@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 use kraft_platform::stand_in::StandIn;
 
 use crate::lack::unsupported;
-use crate::limits::{STACK_BYTES, TEXT_BYTES, THREADS, exceeded};
+use crate::limits::{STACK_BYTES, Share, TEXT_BYTES, THREADS, exceeded};
 use crate::{Idleness, Image};
 
 /// The exit code of a command. For an error the shell prints a message, and the exit code is 1, or
@@ -30,6 +30,9 @@ pub const STDERR: usize = 2;
 
 /// A script that sleeps so long has done its work, and only keeps its container running.
 const IDLE_SLEEP: Duration = Duration::from_secs(240);
+/// Its commands in the background get this time for their own work.
+const BACKGROUND_TIME: Duration = Duration::from_secs(15);
+const BACKGROUND_POLL: Duration = Duration::from_millis(20);
 
 #[derive(Clone)]
 pub struct Context {
@@ -44,6 +47,7 @@ pub struct Context {
     pub most_bytes: usize,
     /// How many commands this one runs inside.
     pub(crate) depth: usize,
+    pub(crate) memory: Share,
     pub(crate) image: Arc<dyn Image>,
     shared: Arc<Shared>,
 }
@@ -55,6 +59,8 @@ struct Shared {
     first_lack: OnceLock<String>,
     /// Each running thread has a copy of this.
     threads: Arc<()>,
+    /// Each thread that sleeps for minutes, or waits for another thread, has a copy of this.
+    passive_threads: Arc<()>,
 }
 
 impl Context {
@@ -65,9 +71,24 @@ impl Context {
         streams: [Arc<File>; 3],
     ) -> Context {
         let log = Arc::clone(&streams[STDERR]);
-        let shared = Arc::new(Shared { log, first_lack: OnceLock::new(), threads: Arc::new(()) });
+        let shared = Arc::new(Shared {
+            log,
+            first_lack: OnceLock::new(),
+            threads: Arc::new(()),
+            passive_threads: Arc::new(()),
+        });
         let (deadline, most_bytes) = (None, TEXT_BYTES);
-        Context { container, variables, streams, deadline, most_bytes, depth: 0, image, shared }
+        Context {
+            container,
+            variables,
+            streams,
+            deadline,
+            most_bytes,
+            depth: 0,
+            memory: Share::default(),
+            image,
+            shared,
+        }
     }
 
     /// The value of a variable, which is empty if it is not set.
@@ -118,7 +139,8 @@ impl Context {
         self.shared.first_lack.get_or_init(|| error.to_string());
     }
 
-    pub(crate) fn first_lack(&self) -> Option<String> {
+    /// The message about the first thing that the script has needed, and that kraft lacks.
+    pub fn first_lack(&self) -> Option<String> {
         self.shared.first_lack.get().cloned()
     }
 
@@ -167,13 +189,41 @@ impl Context {
 
     /// Sleeps, but fails at the deadline.
     pub fn sleep(&self, time: Duration) -> Status {
-        if time >= IDLE_SLEEP && self.deadline.is_none() {
-            let is_final = time == Duration::MAX && self.thread_count() == 1;
-            self.image
-                .note_idle(self, if is_final { Idleness::Final } else { Idleness::Resting })?;
+        let began = Instant::now();
+        let is_long = time >= IDLE_SLEEP && self.deadline.is_none();
+        let _passive = is_long.then(|| Arc::clone(&self.shared.passive_threads));
+        if is_long {
+            self.image.note_idle(self, self.idleness(time))?;
         }
-        thread::sleep(time.min(self.time_left().unwrap_or(Duration::MAX)));
+        let rest = time.saturating_sub(began.elapsed());
+        thread::sleep(rest.min(self.time_left().unwrap_or(Duration::MAX)));
         self.check_deadline().map(|()| 0)
+    }
+
+    /// Waits for the other commands of a script that has begun to sleep for this time.
+    fn idleness(&self, time: Duration) -> Idleness {
+        if time == Duration::MAX && self.thread_count() == 1 {
+            return Idleness::Final;
+        }
+        let began = Instant::now();
+        let all_are_passive =
+            || Arc::strong_count(&self.shared.passive_threads) > self.thread_count();
+        // One look is not enough: a thread that has waited goes on a moment after the other one's end.
+        let mut quiet_looks = 0;
+        while quiet_looks < 2 {
+            if began.elapsed() > BACKGROUND_TIME {
+                return Idleness::Busy;
+            }
+            thread::sleep(BACKGROUND_POLL);
+            quiet_looks = if all_are_passive() { quiet_looks + 1 } else { 0 };
+        }
+        Idleness::Resting
+    }
+
+    /// Waits for the end of a thread, and returns its exit code.
+    pub(crate) fn join(&self, thread: JoinHandle<i32>) -> i32 {
+        let _passive = Arc::clone(&self.shared.passive_threads);
+        thread.join().unwrap_or(1)
     }
 
     /// The number of threads that run for the script, including its first one.
@@ -197,7 +247,7 @@ impl Context {
     }
 
     /// Refuses a text, or a list of words, of this size if that is beyond the limit.
-    pub(crate) fn check_size(&self, bytes: usize) -> io::Result<()> {
+    pub fn check_size(&self, bytes: usize) -> io::Result<()> {
         if bytes > self.most_bytes {
             return Err(exceeded(self.most_bytes, "bytes in one text or list"));
         }

@@ -66,16 +66,20 @@ pub trait Image: Send + Sync {
     /// Opens a connection, as for `/dev/tcp/HOST/PORT`.
     fn dial(&self, context: &Context, host: &str, port: u16) -> io::Result<TcpStream>;
 
-    /// Learns that a script only sleeps from now on.
+    /// Learns that a script has reached the part that only keeps its container running.
     fn note_idle(&self, context: &Context, idleness: Idleness) -> io::Result<()>;
 }
 
-/// What may still happen in a container whose script has gone to sleep.
+/// How a script keeps its container running.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Idleness {
-    /// It sleeps for minutes, or a command runs in the background.
+    /// It has entered `while true`, which it may leave again.
+    Looping,
+    /// It has slept for a while, and another of its commands still runs.
+    Busy,
+    /// It sleeps for minutes, and its other commands sleep too, or have ended.
     Resting,
-    /// Nothing: it sleeps for ever, and has no other command.
+    /// It sleeps for ever, and has no other command.
     Final,
 }
 

@@ -101,6 +101,22 @@ impl Parameter {
     }
 }
 
+impl Command {
+    /// Whether its first word is `true` or `:`, as in the condition of an endless loop.
+    pub(crate) fn begins_with_true(&self) -> bool {
+        match self {
+            Command::Simple(words) => {
+                matches!(words.first().map(Word::plain_start), Some("true" | ":"))
+            }
+            Command::Sequence(commands) => commands.first().is_some_and(Command::begins_with_true),
+            Command::Chain { first: command, .. } | Command::Redirected { command, .. } => {
+                command.begins_with_true()
+            }
+            _ => false,
+        }
+    }
+}
+
 impl Part {
     /// Its text, if it has no quotes and is no substitution. Otherwise this is empty.
     pub(crate) fn plain_text(&self) -> &str {

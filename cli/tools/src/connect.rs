@@ -84,9 +84,13 @@ impl Connect {
             _ => vec![own_broker()?],
         };
         if self.bootstrap_controller.is_some() {
-            return Err(Failure::usage("--bootstrap-controller does not work")
-                .because("kraft's controllers do not serve Kafka's protocol")
-                .next("pass --bootstrap-server HOST:PORT; 'kraft quorum' works without brokers"));
+            return Err(crate::lacking(
+                Failure::usage("--bootstrap-controller does not work")
+                    .because("kraft's controllers do not serve Kafka's protocol")
+                    .next(
+                        "pass --bootstrap-server HOST:PORT; 'kraft quorum' works without brokers",
+                    ),
+            ));
         }
         let (dir, yes) = (self.dir.clone(), self.yes);
         let target =

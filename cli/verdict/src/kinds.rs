@@ -96,7 +96,7 @@ kinds! {
         "change the schema as the subject's level of compatibility allows; 'kraft schemas check' tries a change";
     RefusedVersion "refused-version" Happened,
         "connection" "closed, because the brokers lack the version of a request",
-        "upgrade the client, or change its setting for Kafka's version; a client of Kafka 2 or 3 can also stay as it is, with --set legacy.clients.enable=true";
+        "upgrade the client, or change its setting for Kafka's version; a client of Kafka 2 or 3 can also stay as it is, with --set legacy.clients.enable=true, unless it uses a record format from before Kafka 0.11";
     WeakAcks "weak-acks" AtRisk,
         "record" "written with acks=0 or acks=1, which a failover can lose",
         "set acks=all";

@@ -21,7 +21,7 @@ pub(super) fn read(reader: &mut Reader) -> Option<AccessPolicy> {
 pub(super) fn audit(reader: &mut Reader) -> Option<AuditConfig> {
     const KEY: &str = "audit.log.dir";
     Some(AuditConfig {
-        dir: reader.text(KEY).map(|dir| reader.directory(KEY, &dir))?,
+        dir: reader.text(KEY).map(|dir| reader.directory_for_logs(KEY, &dir))?,
         all: reader.flag("audit.log.all"),
         segment_bytes: reader.count("audit.log.segment.bytes") as u64,
     })

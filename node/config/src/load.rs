@@ -360,7 +360,7 @@ fn metrics_listener(reader: &mut Reader) -> Option<String> {
 
 fn trace(reader: &mut Reader) -> Option<TraceConfig> {
     const KEY: &str = "trace.dir";
-    let dir = reader.text(KEY).map(|dir| reader.directory(KEY, &dir))?;
+    let dir = reader.text(KEY).map(|dir| reader.directory_for_logs(KEY, &dir))?;
     let bytes = |key| u64::try_from(reader.number(key)).unwrap_or_default();
     Some(TraceConfig {
         dir,

@@ -222,6 +222,16 @@ impl Reader {
         })
     }
 
+    /// The same for a directory with files that the node appends to, so that none of them is a mount.
+    pub(crate) fn directory_for_logs(&mut self, key: &'static str, named: &str) -> PathBuf {
+        let dir = self.directory(key, named);
+        let mut files = std::fs::read_dir(&dir).into_iter().flatten().flatten();
+        if let Some(error) = files.find_map(|file| locate_for_writing(file.path()).err()) {
+            self.conflict(key, format!("a mount is in this directory, and {error}"));
+        }
+        dir
+    }
+
     /// The parsed elements of a list. Invalid ones are reported with the expected `form`.
     pub(crate) fn parsed<T>(
         &mut self,

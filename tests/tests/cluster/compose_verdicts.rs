@@ -48,6 +48,12 @@ fn an_init_container_that_has_met_an_unsupported_command_has_failed() {
         (MISSING_TOPICS, "'awk { seen[$0] = 1 } END {"),
         ("set -e; for t in $$(echo a:3 | awk -F: '{print $$1}'); do false; done", "'awk -F: "),
         ("kcat -L 2>/dev/null; sleep infinity", "'kcat -L'"),
+        ("sleep 2; kcat -L; while true; do sleep 30; done", "'kcat -L'"),
+        ("(sleep 2; kcat -L) & sleep infinity", "'kcat -L'"),
+        (
+            "kafka-configs --bootstrap-controller kafka:9093 --describe --entity-type brokers; true",
+            "--bootstrap-controller",
+        ),
         ("until kcat -L; do sleep 0.01; done", "'kcat -L'"),
         ("rpk topic produce orders -X pass=hidden; true", "'rpk topic produce orders -X'"),
         ("kafka-topics --list --of-another-kafka; true", "--of-another-kafka'"),
@@ -63,6 +69,49 @@ fn an_init_container_that_has_met_an_unsupported_command_has_failed() {
     }
     let exec = local.output(&["compose", "exec", "kafka", "sh", "-c", "kcat; true"]);
     assert_eq!(exec.status.code(), Some(127));
+}
+
+#[test]
+fn up_waits_for_the_work_of_an_init_container_that_never_ends() {
+    let local = project_of(&json!({
+        "kafka": broker(json!({ "KAFKA_ADVERTISED_LISTENERS": "PLAINTEXT://kafka:9092" })),
+    }));
+    for (topic, script) in [
+        ("before-loop", "WORK; while true; do sleep 30; done"),
+        ("in-background", "(WORK) & sleep infinity"),
+        ("beside-sleep", "sleep infinity & WORK; wait"),
+    ] {
+        let work =
+            format!("sleep 2; kafka-topics --bootstrap-server kafka:9092 --create --topic {topic}");
+        let entrypoint = ["sh", "-c", &script.replace("WORK", &work)];
+        let init =
+            json!({ "image": "apache/kafka", "entrypoint": entrypoint, "stop_grace_period": "0s" });
+        write(
+            &local,
+            "compose.override.yaml",
+            &json!({ "services": { "init": init } }).to_string(),
+        );
+        let (code, printed) = outcome(&local, "up --wait");
+        assert!(code == Some(0) && !printed.contains("in the background, so"), "{printed}");
+        assert!(compose(&local, "exec kafka kraft topics list").contains(topic), "{topic}");
+    }
+}
+
+#[test]
+fn up_names_a_full_disk_and_an_extra_host_without_effect() {
+    let mut kafka = broker(json!({ "KAFKA_LOG_MIN_FREE_BYTES": "9000000000000000000" }));
+    kafka["extra_hosts"] = json!(["gateway:host-gateway"]);
+    let parts = ["warning: brokers refuse producers", "host-gateway' in extra_hosts has no effect"];
+    assert_says(outcome(&project_of(&json!({ "kafka": kafka })), "up --wait"), 0, &parts);
+}
+
+#[test]
+fn a_node_appends_to_no_mounted_file() {
+    let mut kafka = broker(json!({ "KAFKA_AUDIT_LOG_DIR": "/logs" }));
+    kafka["volumes"] = json!(["./marker:/logs/audit-1.log:ro"]);
+    let local = project_of(&json!({ "kafka": kafka }));
+    write(&local, "marker", "");
+    assert_says(outcome(&local, "up --wait"), 1, &["a mount is in this directory"]);
 }
 
 #[test]

@@ -80,7 +80,7 @@ fn up_and_health_name_the_damaged_metadata_of_the_only_controller() {
     let local = Local::up(&[&SPLIT[..], &["--topic=orders"]].concat());
     local.run(&["down"]);
     cut_in_half(&local.cluster_dir().join(METADATA).join("00000000000000000000.log"));
-    let parts = ["node 1 has damaged metadata", "docs/recovery.md"];
+    let parts = ["node 1 has damaged metadata", "kraft down --delete --dir ", "docs/recovery.md"];
     let said = assert_fails_with(&local, &["up", "-d", "--no-ui"], &parts);
     assert!(!said.contains("not ready after") && !said.contains("NTP"), "{said}");
     let said = assert_fails_with(&local, &["health", "--timeout-ms=1000"], &parts);
@@ -140,6 +140,27 @@ fn a_taken_port_names_the_other_project_and_the_command_that_stops_it() {
     assert_eq!(causes(&first), json!([["port-taken", 1]]));
     first.run(&["down", "--dir", &dir]);
     first.run(&up);
+}
+
+#[test]
+fn no_other_cluster_answers_for_a_node_that_is_down() {
+    let first = Local::plaintext(&["--no-ui", "--combined=1"], "the test needs the broker's port");
+    let port = format!("--port={}", first.first_broker().port());
+    first.run(&["kill", "1", "--stay-down"]);
+    let second = Local::empty();
+    second.run(&["up", "-d", "--no-ui", "--combined=1", "--schema-registry-port=0", &port]);
+    for command in [&["health"][..], &["topics", "list"]] {
+        assert_fails_with(&first, command, &["another cluster would answer"]);
+    }
+}
+
+#[test]
+fn advice_for_a_named_directory_says_that_it_needs_the_option() {
+    let local = Local::up(&["--no-ui", "--combined=1"]);
+    local.run(&["kill", "1", "--stay-down"]);
+    let dir = local.cluster_dir().display().to_string();
+    let health = ["health", "--timeout-ms=1000", "--dir", &dir];
+    assert_fails_with(&local, &health, &["'kraft restart 1'", &format!("need --dir {dir}")]);
 }
 
 #[test]

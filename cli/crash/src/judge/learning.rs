@@ -20,7 +20,7 @@ const ENOUGH_INPUT: usize = 100;
 const ESSENTIAL_APIS: [&str; 6] =
     ["Produce", "Fetch", "ListOffsets", "OffsetCommit", "OffsetFetch", "JoinGroup"];
 const REFUSED: &str = "the brokers refuse a request of the application";
-const VERSION_ADVICE: &str = "kraft has the versions of Apache Kafka 4. For a client of Kafka 2 or 3 add --set legacy.clients.enable=true. Or upgrade the client, or set its Kafka version to 2.1 or later";
+const VERSION_ADVICE: &str = "kraft has the versions of Apache Kafka 4. For a client of Kafka 2 or 3 add --set legacy.clients.enable=true, unless it uses a record format from before Kafka 0.11. Or upgrade the client, or set its Kafka version to 2.1 or later";
 
 /// The numbers of records in the user's input.
 #[derive(Clone, Copy)]
@@ -311,12 +311,7 @@ impl Run {
         let refusals = self.activity.refused_versions.values();
         let mut reasons = Vec::from_iter(refusals.map(|why| format!("{REFUSED}: {why}")));
         reasons.push(failure.reason().to_owned());
-        failure
-            .because(reasons.join(
-                "
-        ",
-            ))
-            .next(VERSION_ADVICE)
+        failure.because(reasons.join("\n        ")).next(VERSION_ADVICE)
     }
 }
 

@@ -8,7 +8,7 @@ use kraft_shell::lack_in;
 use kraft_text::date;
 use serde_json::{Map, Value, json};
 
-use crate::container::files::{ASLEEP_MARK, IDLE_MARK};
+use crate::container::files::{ASLEEP_MARK, BUSY_MARK, IDLE_MARK, LACK_NOTE, LOOP_MARK};
 use crate::container::kind::Kind;
 use crate::container::{Container, health, needs};
 use crate::engine::{Engine, Exec};
@@ -91,10 +91,16 @@ pub(super) fn overviews(engine: &Engine) -> Value {
     for container in containers.iter() {
         let checks = container.health.borrow();
         let last_check = checks.as_ref().and_then(|checks| checks.results.back());
+        // They are read in the reverse order of their writing, so none is seen without the earlier ones.
+        let [is_idle, is_asleep, is_busy, has_looped] =
+            [IDLE_MARK, ASLEEP_MARK, BUSY_MARK, LOOP_MARK]
+                .map(|mark| container.dir().join(mark).exists());
+        let noted_lack =
+            std::fs::read_to_string(container.dir().join(LACK_NOTE)).unwrap_or_default();
         // Each borrow ends with its statement, because a second one at the same time could be a deadlock.
         let log = container.output.borrow().text();
         let last_lines = container.output.borrow().last_lines();
-        let (lack, is_serving) = (lack_in(&log), container.is_serving());
+        let (lack, is_serving) = (lack_in(&log).or(lack_in(&noted_lack)), container.is_serving());
         let may_be_stuck = container.is_running() && !is_serving;
         overviews.push(Overview {
             id: container.id.clone(),
@@ -114,8 +120,10 @@ pub(super) fn overviews(engine: &Engine) -> Value {
                 .filter_map(|line| line.strip_prefix("warning: ").or(lack_in(line)))
                 .map(str::to_owned)
                 .collect(),
-            is_idle: container.dir().join(IDLE_MARK).exists(),
-            is_asleep: container.dir().join(ASLEEP_MARK).exists(),
+            is_idle,
+            is_asleep,
+            is_busy,
+            is_before_loop: !has_looped,
             lack: lack.map(str::to_owned),
             times_lacked: lack.map_or(0, |lack| log.matches(lack).count()),
             unmet_need: if may_be_stuck { needs::unmet(container, &containers) } else { None },

@@ -1,11 +1,12 @@
 //! Judges one container during a start: whether it is ready, has failed, or is worth waiting for.
 
+use kraft_local::cluster::{Cluster, Diagnosis, diagnose};
 use kraft_output::Failure;
 use kraft_shell::lack_in;
 
 use super::file::Condition;
 use super::plan::{Role, Step};
-use crate::overview::Overview;
+use crate::overview::{NodeOverview, Overview};
 
 /// A container that its policy has restarted so often counts as failed.
 const RESTARTS: u32 = 4;
@@ -37,7 +38,7 @@ impl Member<'_> {
         let Overview { lack, times_lacked, is_idle, health, .. } = self.container;
         let stays = *is_idle
             || health == "healthy"
-            || self.step.role == Role::Endless
+            || self.step.role.is_endless()
             || *times_lacked >= REPEATED_LACKS;
         self.is_started && !self.is_server() && lack.is_some() && stays
     }
@@ -61,6 +62,13 @@ impl Member<'_> {
         let why = self.container.unmet_need.as_ref().filter(|_| self.is_starting_server())?;
         let name = self.step.service_name;
         Some(Failure::new(format!("service '{name}' cannot become ready")).because(why))
+    }
+
+    /// What the files and processes of its node's cluster show.
+    pub(super) fn diagnosis(&self) -> Result<Diagnosis, Failure> {
+        let node = self.container.node.as_ref().filter(|node| !node.has_lost_dir);
+        let Some(NodeOverview { cluster_dir, .. }) = node else { return Ok(Diagnosis::default()) };
+        diagnose(cluster_dir, &Cluster::load(cluster_dir)?)
     }
 
     /// What the shell lacks for the health check of a server that is ready. That check proves nothing.
@@ -89,7 +97,9 @@ impl Member<'_> {
         if let Some(failure) = self.dead_end() {
             return Err(failure);
         }
-        let is_job = self.step.role == Role::Job
+        let has_work = self.step.role == Role::Job
+            || self.step.role == Role::Loop && self.container.is_before_loop;
+        let is_job = has_work
             && !self.is_server()
             && self.container.health != "healthy"
             && !self.container.is_idle;

@@ -2,6 +2,7 @@
 
 use kraft_local::quoting::quoted;
 use kraft_output::{Failure, notice};
+use kraft_platform::stand_in::is_own_address;
 
 use super::file::{Project, Service};
 use crate::container::kind::Kind;
@@ -29,9 +30,17 @@ pub(super) enum Role {
     Server,
     /// A command that is expected to end, such as one that creates topics.
     Job,
-    /// A loop without a way out, or a shell that waits for input.
-    Endless,
+    /// A script that ends in a loop without a way out.
+    Loop,
+    /// A shell that waits for input.
+    Prompt,
     Ui,
+}
+
+impl Role {
+    pub(super) fn is_endless(self) -> bool {
+        matches!(self, Role::Loop | Role::Prompt)
+    }
 }
 
 fn role_of(service: &Service) -> Option<Role> {
@@ -45,7 +54,8 @@ fn role_of(service: &Service) -> Option<Role> {
         Kind::Ryuk => None,
         Kind::Ui => Some(Role::Ui),
         Kind::Image(_) if command.is_empty() || !service.ports.is_empty() => Some(Role::Server),
-        Kind::Image(_) if is_shell || is_loop => Some(Role::Endless),
+        Kind::Image(_) if is_shell => Some(Role::Prompt),
+        Kind::Image(_) if is_loop => Some(Role::Loop),
         Kind::Image(_) => Some(Role::Job),
     }
 }
@@ -120,12 +130,27 @@ impl<'a> Plan<'a> {
             .next("Docker's compose starts other services. For another image of Kafka, name a known one such as apache/kafka in compose.override.yaml, with 'build: !reset'")
     }
 
+    /// Whether an entry of `extra_hosts` leads where it would in Docker.
+    fn has_effect(&self, entry: &str) -> bool {
+        let (name, address) = entry.split_once([':', '=']).unwrap_or_default();
+        let mut endpoints = self.steps.iter().flat_map(|step| step.service.networks.values());
+        name == "host.docker.internal"
+            || is_own_address(address)
+            || endpoints.any(|endpoint| endpoint.ipv4_address.as_deref() == Some(address))
+    }
+
     fn warn(&self) {
         for Step { service_name, service, .. } in
             self.steps.iter().filter(|step| step.role != Role::Ui)
         {
             for warning in &service.warnings {
                 notice(&format!("warning: service '{service_name}': {warning}"));
+            }
+            for host in service.extra_hosts.iter().filter(|host| !self.has_effect(host)) {
+                notice(&format!(
+                    "warning: service '{service_name}': '{host}' in extra_hosts has no effect, because that is no \
+                     address of a stand-in. This machine is host.docker.internal"
+                ));
             }
             for other in self.others.iter().filter(|other| service.depends_on.contains_key(**other))
             {

@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use kraft_local::cluster::Cause;
 use kraft_output::{Context, Failure, duration, notice};
 use serde_json::Value;
 
 use super::client::{Client, Exec};
 use super::member::Member;
-use super::plan::{Plan, Role};
+use super::plan::Plan;
 
 /// The pause between two looks at the containers grows with the time that the start has taken.
 const FIRST_POLL: Duration = Duration::from_millis(5);
@@ -45,6 +46,7 @@ pub async fn start(
         options,
         started: BTreeSet::new(),
         told: BTreeSet::new(),
+        has_named_full_disk: false,
         outcome: Started::default(),
         last_server_start: began,
         last_change: began,
@@ -67,21 +69,17 @@ pub async fn start(
         if progress.start_next(&members).await? {
             continue;
         }
-        let Some(awaited) = progress.awaited(&members)? else { return Ok(progress.outcome) };
+        let Some(awaited) = progress.awaited(&members)? else {
+            progress.warn_of_full_disks(&members);
+            return Ok(progress.outcome);
+        };
         if began.elapsed() > options.limit {
             return Err(awaited.failure(&format!(
                 "is not ready after {} (--wait-timeout)",
                 duration(options.limit)
             )));
         } else if began.elapsed() > SILENCE {
-            let name = awaited.step.service_name;
-            let is_node = awaited.is_starting_server() && awaited.container.node.is_some();
-            let need = if is_node {
-                ": its node serves only with a majority of its controllers"
-            } else {
-                ""
-            };
-            progress.tell(format!("waiting for service '{name}'{need}"));
+            progress.explain_wait(&awaited)?;
         }
         tokio::time::sleep((began.elapsed() / 30).clamp(FIRST_POLL, LAST_POLL)).await;
     }
@@ -93,6 +91,7 @@ struct Progress<'a> {
     /// The ids of the containers that need no start.
     started: BTreeSet<String>,
     told: BTreeSet<String>,
+    has_named_full_disk: bool,
     outcome: Started,
     last_server_start: Instant,
     /// The last time at which a container was still to start, or a server to become ready.
@@ -104,6 +103,45 @@ impl Progress<'_> {
     fn tell(&mut self, text: String) {
         if self.told.insert(text.clone()) {
             notice(&text);
+        }
+    }
+
+    /// Names the container that takes long. It is a failure if its cluster cannot serve any more.
+    fn explain_wait(&mut self, awaited: &Member<'_>) -> Result<(), Failure> {
+        let name = awaited.step.service_name;
+        self.tell(format!("waiting for service '{name}'"));
+        if !awaited.is_starting_server() {
+            return Ok(());
+        }
+        // A cluster whose files cannot be read now is examined at the next look.
+        let diagnosis = awaited.diagnosis().unwrap_or_default();
+        let diagnosis = diagnosis.only(|cause| !cause.is_fault_of_test());
+        let has_damage =
+            diagnosis.causes.iter().any(|cause| matches!(cause, Cause::DamagedMetadata { .. }));
+        if diagnosis.needs_a_person && has_damage {
+            return Err(
+                diagnosis.explain(Failure::new(format!("service '{name}' cannot become ready")))
+            );
+        }
+        self.warn_of_full_disks(&[*awaited]);
+        Ok(())
+    }
+
+    fn warn_of_full_disks(&mut self, members: &[Member<'_>]) {
+        for member in members {
+            if self.has_named_full_disk {
+                return;
+            }
+            match member.diagnosis() {
+                Ok(diagnosis) => {
+                    let disks = diagnosis.only(|cause| matches!(cause, Cause::DiskFull(_)));
+                    self.has_named_full_disk = !disks.causes.is_empty();
+                    disks.warn();
+                }
+                Err(failure) => {
+                    self.tell(format!("warning: the disks are not examined: {}", failure.reason()));
+                }
+            }
         }
     }
 
@@ -131,8 +169,10 @@ impl Progress<'_> {
         for command in &member.step.service.post_start {
             let hook = Exec { command, variables: &[], working_dir: None, reads_input: false };
             if let code @ 1.. = self.client.exec_in(member.container, &hook).await? {
-                return Err(Failure::new(failed())
-                    .because(format!("its post_start has ended with exit code {code}")));
+                let program = command.first().map_or("", String::as_str);
+                return Err(Failure::new(failed()).because(format!(
+                    "'{program}' in its post_start has ended with exit code {code}"
+                )));
             }
         }
         self.last_change = Instant::now();
@@ -151,6 +191,11 @@ impl Progress<'_> {
         if let Some(lack) = member.lack_of_check() {
             self.tell(format!(
                 "warning: service '{name}' is ready, and counts as healthy without its check: {lack}"
+            ));
+        }
+        if member.container.is_busy && !member.is_server() {
+            self.tell(format!(
+                "warning: service '{name}' still runs a command in the background, so its work may not be done"
             ));
         }
         for warning in &member.container.warnings {
@@ -173,9 +218,7 @@ impl Progress<'_> {
         let mut wanted = None;
         for member in members {
             match member.is_done() {
-                Ok(true)
-                    if member.step.role == Role::Endless && !member.has_ended() && is_glancing =>
-                {
+                Ok(true) if member.step.role.is_endless() && !member.has_ended() && is_glancing => {
                     wanted = Some(*member)
                 }
                 Ok(false) if self.options.waits_for_all || is_glancing => wanted = Some(*member),

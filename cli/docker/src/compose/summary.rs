@@ -95,7 +95,7 @@ pub async fn summary(
                 "{name}: kraft serves its own live page in place of {}: http://localhost:{}",
                 container.image, port.host_port
             ));
-        } else if step.role == Role::Job
+        } else if (step.role == Role::Job || step.role == Role::Loop && container.is_before_loop)
             && container.state != "exited"
             && !container.is_serving
             && !container.is_idle

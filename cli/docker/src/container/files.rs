@@ -18,6 +18,15 @@ use crate::volumes::Volumes;
 pub(crate) const IDLE_MARK: &str = "idle";
 /// This one says that it sleeps for ever, and runs nothing in the background.
 pub(crate) const ASLEEP_MARK: &str = "asleep";
+/// This one says that a command in the background has still run when the script counted as idle.
+pub(crate) const BUSY_MARK: &str = "busy";
+/// This one says that the script has reached `while true`.
+pub(crate) const LOOP_MARK: &str = "loop";
+/// This file has what the script has lacked before any of these marks, which may overtake its log.
+pub(crate) const LACK_NOTE: &str = "lack";
+/// A new start removes these.
+pub(crate) const NOTES_OF_SCRIPT: [&str; 5] =
+    [IDLE_MARK, ASLEEP_MARK, BUSY_MARK, LOOP_MARK, LACK_NOTE];
 /// This file says that the container's node has become ready. Its ports are open earlier.
 pub(crate) const READY_MARK: &str = "node-ready";
 /// A volume at this path gets a node's data, unless there is one at the image's own place for that.

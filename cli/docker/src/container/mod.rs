@@ -265,7 +265,7 @@ impl Container {
         // In another network, containers may need the addresses that the node's settings name.
         let is_in_default_network = self.networks.borrow().keys().all(|name| name == "bridge");
         node::offer_ports(&self.stand_in, if is_in_default_network { &self.ports } else { &[] })?;
-        for note_of_last_run in [files::IDLE_MARK, files::ASLEEP_MARK, needs::NEEDS_FILE] {
+        for note_of_last_run in files::NOTES_OF_SCRIPT.into_iter().chain([needs::NEEDS_FILE]) {
             // Usually there is none.
             let _ = std::fs::remove_file(self.dir().join(note_of_last_run));
         }

@@ -45,7 +45,7 @@ use rustix::process::{Signal, getpgrp, getpid, getppid, kill_current_process_gro
 use tokio::signal::unix::{SignalKind, signal};
 
 use self::services::Services;
-use crate::container::files::{ASLEEP_MARK, IDLE_MARK};
+use crate::container::files::{ASLEEP_MARK, BUSY_MARK, IDLE_MARK, LACK_NOTE, LOOP_MARK};
 use crate::container::image::Image;
 use crate::container::{input, launch};
 
@@ -80,10 +80,17 @@ impl kraft_shell::Image for Programs {
         if !self.is_first_process {
             return Ok(());
         }
-        if idleness == Idleness::Final {
-            fs::write(context.private_path(ASLEEP_MARK), "")?;
+        let note = context.private_path(LACK_NOTE);
+        if let Some(lack) = context.first_lack().filter(|_| !note.exists()) {
+            fs::write(note, lack)?;
         }
-        fs::write(context.private_path(IDLE_MARK), "")
+        let marks: &[&str] = match idleness {
+            Idleness::Looping => &[LOOP_MARK],
+            Idleness::Busy => &[BUSY_MARK, IDLE_MARK],
+            Idleness::Resting => &[IDLE_MARK],
+            Idleness::Final => &[ASLEEP_MARK, IDLE_MARK],
+        };
+        marks.iter().try_for_each(|mark| fs::write(context.private_path(mark), ""))
     }
 }
 

@@ -69,6 +69,9 @@ fn compute_variables(context: &mut Context) -> io::Result<()> {
         }
         // Any other variable may refer to the result, as in `PLAINTEXT://_{HOSTNAME_COMMAND}:9092`.
         let placeholder = format!("_{{{command}}}");
+        let uses: usize =
+            context.variables.values().map(|text| text.matches(&placeholder).count()).sum();
+        context.check_size(uses.saturating_mul(value.len()))?;
         for text in context.variables.values_mut() {
             *text = text.replace(&placeholder, &value);
         }

@@ -51,6 +51,10 @@ impl TakenPort {
             if own_dir.canonicalize().is_ok_and(|own_dir| own_dir == *dir))
     }
 
+    pub(super) fn is_of_any_cluster(&self) -> bool {
+        matches!(self.obstacle, Obstacle::Cluster { .. })
+    }
+
     /// The beginning of the advice, which goes on with ", or".
     pub(super) fn remedy(&self) -> String {
         match &self.obstacle {

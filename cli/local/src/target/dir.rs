@@ -7,10 +7,12 @@ use std::path::{Path, PathBuf};
 use clap::{Arg, ArgMatches, Command};
 use kraft_base::faults::Orders;
 use kraft_client::{Client, ClientOptions, Delays};
-use kraft_output::{Failure, report_delay};
+use kraft_output::{Failure, note_chosen_cluster, report_delay};
 use kraft_platform::stand_in::StandIn;
 
-use crate::cluster::{Cluster, SupervisorState, avoid_cuts, faults_dir, is_cluster};
+use crate::cluster::{
+    Cluster, SupervisorState, avoid_cuts, faults_dir, is_cluster, refuse_foreign_answers,
+};
 use crate::quoting::quoted_path;
 
 const DEFAULT_DIR: &str = ".kraft";
@@ -57,6 +59,7 @@ impl Dir {
     /// A client of the cluster, for commands that work only on local ones.
     pub fn client(&self) -> Result<Client, Failure> {
         let cluster = self.running()?;
+        refuse_foreign_answers(&self.dir, &cluster)?;
         let options = self.avoiding_cuts(&cluster, cluster.client_options());
         Ok(Client::new(ClientOptions { delays: Delays::reported_by(report_delay), ..options }))
     }
@@ -98,6 +101,7 @@ impl Dir {
                 .next("pass --bootstrap-server HOST:PORT; 'kraft quorum' works without brokers"));
         }
         self.check_that_it_runs()?;
+        refuse_foreign_answers(&self.dir, &cluster)?;
         Ok(cluster)
     }
 }
@@ -117,6 +121,9 @@ impl clap::FromArgMatches for Dir {
         // A container has no local cluster. Its scripts cannot make one up at this place.
         if let Some(container) = StandIn::of_this_process() {
             return Ok(Dir { dir: container.dir().join(DEFAULT_DIR), is_named, is_above: false });
+        }
+        if let Some(dir) = &named {
+            note_chosen_cluster(format!("--dir {}", quoted_path(dir)));
         }
         let given = || env::var_os(DIR_VARIABLE).filter(|dir| !dir.is_empty()).map(PathBuf::from);
         let chosen = named.or_else(given);

@@ -4,7 +4,7 @@ use std::io::{self, Read};
 
 use super::expansion::{is_blank_in, split_first};
 use super::variables::Array;
-use super::{Job, Jump, Shell};
+use super::{Jump, Shell};
 use crate::arguments::Arguments;
 use crate::context::Status;
 use crate::lack::unsupported;
@@ -165,14 +165,14 @@ impl Shell {
         let mut jobs = self.jobs();
         if ids.is_empty() {
             for job in jobs.iter_mut().filter_map(Option::take) {
-                job.wait();
+                job.wait(&self.context);
             }
         }
         let mut status = 0;
         for id in ids {
             let index = id.parse::<usize>().ok().and_then(|id| id.checked_sub(1));
             let job = index.and_then(|index| jobs.get_mut(index)?.take());
-            status = job.map(Job::wait).ok_or_else(|| unsupported(&format!("'wait {id}'")))?;
+            status = job.ok_or_else(|| unsupported(&format!("'wait {id}'")))?.wait(&self.context);
         }
         Ok(status)
     }

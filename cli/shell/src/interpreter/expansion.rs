@@ -136,7 +136,7 @@ impl Shell {
                 inner.options.exits_on_error = false;
                 let (pipe, job) = inner.start_into_pipe(command)?;
                 let output = self.context.read_text(pipe)?;
-                self.status = job.wait();
+                self.status = job.wait(&self.context);
                 output.trim_end_matches('\n').to_owned()
             }
         };

@@ -23,6 +23,7 @@ use std::thread::JoinHandle;
 
 use self::builtins::Options;
 use self::variables::{Array, Hidden, name_in};
+use crate::Idleness;
 use crate::context::{Context, STDIN, STDOUT, Status, stream};
 use crate::lack::{NOT_FOUND, unsupported};
 use crate::limits::{NESTED_COMMANDS, exceeded};
@@ -82,8 +83,8 @@ impl Job {
     }
 
     /// Waits for its end, and returns its exit code.
-    fn wait(self) -> i32 {
-        self.thread.join().unwrap_or(1)
+    fn wait(self, context: &Context) -> i32 {
+        context.join(self.thread)
     }
 }
 
@@ -161,6 +162,7 @@ impl Shell {
         if self.context.depth == NESTED_COMMANDS {
             return Err(exceeded(NESTED_COMMANDS, "commands inside each other"));
         }
+        self.count_memory()?;
         self.context.depth += 1;
         let status = run(self);
         self.context.depth -= 1;
@@ -287,6 +289,9 @@ impl Shell {
         body: &Command,
         step: Option<&Word>,
     ) -> Status {
+        if condition.begins_with_true() {
+            self.context.image.note_idle(&self.context, Idleness::Looping)?;
+        }
         let mut status = 0;
         while self.run_condition(condition) == continues_on {
             status = self.run(body);
@@ -399,7 +404,8 @@ impl Shell {
         }
         // The end of that shell closes the pipe, which ends a writer that has more to say.
         let last_status = reading_shell.run_to_end(last);
-        let statuses = Vec::from_iter(writers.into_iter().map(Job::wait).chain([last_status]));
+        let statuses = writers.into_iter().map(|job| job.wait(&self.context));
+        let statuses = Vec::from_iter(statuses.chain([last_status]));
         self.note_statuses(&statuses);
         let last_failure = statuses.into_iter().rfind(|status| *status != 0);
         Ok(last_failure.filter(|_| self.options.has_pipefail).unwrap_or(last_status))

@@ -5,7 +5,7 @@ use std::io;
 use super::Shell;
 use crate::context::Status;
 use crate::lack::unsupported;
-use crate::limits::size_of_words;
+use crate::limits::{TEXTS, exceeded, size_of_words};
 use crate::printing::now_ms;
 use crate::syntax::{Content, Word, is_name_character};
 
@@ -112,6 +112,20 @@ impl Shell {
             }
             _ => self.context.set(name, value),
         }
+        self.count_memory()
+    }
+
+    /// Fails if the variables of all shells of the script are beyond their limit.
+    pub(super) fn count_memory(&mut self) -> io::Result<()> {
+        let hidden = || self.hidden.iter();
+        let texts = self.context.variables.iter().flat_map(|(name, value)| [name, value]);
+        let texts = texts.chain(hidden().flat_map(|hidden| &hidden.value)).chain(&self.arguments);
+        let arrays = self.arrays.values().chain(hidden().flat_map(|hidden| &hidden.array));
+        let own = size_of_words(texts) + arrays.map(Array::size).sum::<usize>();
+        let limit = TEXTS * self.context.most_bytes;
+        if self.context.memory.set(own) > limit {
+            return Err(exceeded(limit, "bytes in all variables"));
+        }
         Ok(())
     }
 
@@ -155,7 +169,7 @@ impl Shell {
         }
         self.unset(name)?;
         self.arrays.insert(name.to_owned(), array);
-        Ok(())
+        self.count_memory()
     }
 
     fn assign_element(&mut self, array: &mut Array, assignment: &Word) -> io::Result<()> {

@@ -79,9 +79,11 @@ pub(super) async fn config(target: &Target, mut flags: Flags) -> Result<(), Fail
         Some(value) if yaml::parse(value).is_ok_and(|it| texts(&it) == texts(present)) => {
             line("The configuration has this value already.")
         }
-        Some(value) => Err(Failure::new(format!("cannot change {key}"))
-            .because("kraft reads Redpanda's properties only when a node starts")
-            .next(format!("add --set redpanda.{key}={value} to 'redpanda start'"))),
+        Some(value) => Err(crate::lacking(
+            Failure::new(format!("cannot change {key}"))
+                .because("kraft reads Redpanda's properties only when a node starts")
+                .next(format!("add --set redpanda.{key}={value} to 'redpanda start'")),
+        )),
     }
 }
 

@@ -8,6 +8,7 @@ use rustix::io::Errno;
 use serde::ser::{Serialize, SerializeStruct, Serializer};
 
 use crate::cluster::port_owner::TakenPort;
+use crate::quoting::quoted_path;
 
 /// In JSON it is `{kind, node, what, next}`.
 #[derive(Debug)]
@@ -26,6 +27,9 @@ pub enum Cause {
     DamagedMetadata {
         node: i32,
         evidence: String,
+        /// The cluster's directory.
+        dir: PathBuf,
+        in_containers: bool,
     },
     /// It has ended by itself, and no later process has come up.
     Fails {
@@ -127,7 +131,7 @@ impl Cause {
                 program.display()
             ),
             Cause::PortTaken { node, taken } => format!("node {node} cannot listen: {taken}"),
-            Cause::DamagedMetadata { node, evidence } => {
+            Cause::DamagedMetadata { node, evidence, .. } => {
                 format!("node {node} has damaged metadata: {evidence}")
             }
             Cause::Fails { node, report } => format!("node {node} has failed: {}", report.reason),
@@ -145,7 +149,7 @@ impl Cause {
                 format!("node {node} runs, but is not ready{}", logged.unwrap_or_default())
             }
         };
-        visible(&text)
+        visible(&Vec::from_iter(text.lines().map(str::trim)).join(" "))
     }
 
     pub fn next(&self) -> String {
@@ -167,10 +171,16 @@ impl Cause {
                  are in use",
                 taken.remedy()
             ),
-            Cause::DamagedMetadata { .. } => {
-                "if you do not need the cluster's data, begin again with 'kraft down --delete'; \
-                 otherwise see 'The metadata is damaged' in docs/recovery.md"
-                    .to_owned()
+            Cause::DamagedMetadata { dir, in_containers, .. } => {
+                // Without its directory, the command could delete another cluster.
+                let delete = match in_containers {
+                    true => "kraft compose down --volumes".to_owned(),
+                    false => format!("kraft down --delete --dir {}", quoted_path(dir)),
+                };
+                format!(
+                    "if you do not need the cluster's data, begin again ({delete}); otherwise see \
+                     'The metadata is damaged' in docs/recovery.md"
+                )
             }
             Cause::Fails { report: FailureReport { advice: Some(advice), .. }, .. } => {
                 advice.clone()

@@ -16,7 +16,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use kraft_formats::moment::now_ms;
-use kraft_output::{Failure, notice, visible};
+use kraft_output::{Failure, cluster_reminder, notice, visible};
 use serde::Serialize;
 
 pub use self::cause::Cause;
@@ -87,12 +87,40 @@ pub fn with_causes(failure: Failure, dir: &Path, cluster: &Cluster) -> Failure {
     }
 }
 
+/// Fails if another cluster listens in place of a node that is down, because it would answer for this one.
+pub fn refuse_foreign_answers(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
+    let state = SupervisorState::load_supervisor(dir)?;
+    if state.nodes.iter().all(|node| node.running().is_some()) {
+        return Ok(());
+    }
+    let is_foreign = |cause: &Cause| matches!(cause, Cause::PortTaken { taken, .. } if taken.is_of_any_cluster());
+    let foreign = diagnose(dir, cluster)?.only(is_foreign);
+    if foreign.causes.is_empty() {
+        return Ok(());
+    }
+    let what = format!("another cluster would answer for the one in '{}'", dir.display());
+    Err(foreign.explain(Failure::new(what)))
+}
+
 /// Whether a node's present process has got so far that it does not end at once.
 pub fn has_come_up(dir: &Path, node: &Node, state: &SupervisorState) -> bool {
     Seen::of(dir, node, state).has_come_up()
 }
 
 impl Diagnosis {
+    /// What the log of a stand-in shows, which need not belong to a cluster directory.
+    pub fn of_container(dir: &Path, log: &str) -> Diagnosis {
+        let mut diagnosis = Diagnosis::default();
+        if let reserve @ Some(_) = NodeLog::parse(log, 0, true).refusal_below
+            && let Ok(space) = kraft_storage::fs::space(dir)
+        {
+            let disk =
+                FullDisk { dir: dir.to_owned(), free: space.free, reserve, in_containers: true };
+            diagnosis.causes.push(Cause::DiskFull(disk));
+        }
+        diagnosis
+    }
+
     /// The causes come before the failure's own reason, and their advice replaces its advice.
     pub fn explain(&self, failure: Failure) -> Failure {
         let reasons = Vec::from_iter(self.causes.iter().map(Cause::what));
@@ -114,7 +142,9 @@ impl Diagnosis {
     }
 
     pub fn text(&self) -> String {
-        self.causes.iter().map(|cause| cause.lines("cause")).collect()
+        let text = String::from_iter(self.causes.iter().map(|cause| cause.lines("cause")));
+        let reminder = self.causes.iter().find_map(|cause| cluster_reminder(&cause.next()));
+        text + &reminder.map(|line| format!("  {line}\n")).unwrap_or_default()
     }
 
     /// The causes that nobody has wanted.
@@ -172,13 +202,19 @@ impl Diagnosis {
         let may_test_ports = seen.stat.is_none() && !is_restarted || lacks_a_port;
         let taken = (may_test_ports && !in_containers).then(|| seen.taken_port(dir)).flatten();
         let node = node.id;
+        let damaged = |evidence| Cause::DamagedMetadata {
+            node,
+            evidence,
+            dir: dir.to_owned(),
+            in_containers,
+        };
         let cause = match (taken, report, seen.stat) {
             (Some(taken), ..) => Some(taken),
             (_, _, Some(Stat::Paused)) => Some(Cause::Paused { node }),
             (_, Some(report), stat) => {
                 self.needs_a_person |= stat.is_none() && !is_restarted;
                 Some(match report.is_of_damaged_metadata() {
-                    true => Cause::DamagedMetadata { node, evidence: report.reason },
+                    true => damaged(report.reason),
                     false => Cause::Fails { node, report },
                 })
             }
@@ -186,9 +222,7 @@ impl Diagnosis {
                 let exit = last_exit.clone();
                 Some(Cause::Down { node, exit, is_held, is_restarted, in_containers })
             }
-            (_, None, Some(_)) => {
-                seen.log.damage.clone().map(|evidence| Cause::DamagedMetadata { node, evidence })
-            }
+            (_, None, Some(_)) => seen.log.damage.clone().map(damaged),
         };
         if !matches!(cause, Some(Cause::Down { .. } | Cause::Fails { .. })) {
             self.past.extend(last_exit.map(|exit| format!("node {node}: {exit}")));

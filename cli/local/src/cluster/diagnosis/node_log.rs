@@ -58,7 +58,7 @@ impl NodeLog {
         NodeLog::parse(&tail(&node.log(dir), READ_BYTES), since_ms, node.broker_port.is_some())
     }
 
-    fn parse(text: &str, since_ms: u64, is_broker: bool) -> NodeLog {
+    pub(super) fn parse(text: &str, since_ms: u64, is_broker: bool) -> NodeLog {
         let since = iso(since_ms.cast_signed());
         let is_earlier = |line: &&str| Line::of(line).is_none_or(|line| line.time < &since[..TIME]);
         let mut log = NodeLog::default();
