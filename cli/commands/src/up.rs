@@ -341,7 +341,8 @@ async fn detach(
         true => failure,
         false => {
             let advice = failure.advice().unwrap_or("see 'kraft status' and 'kraft logs'");
-            let advice = format!("{advice}\n        it continues to start, until 'kraft down'");
+            let dir = quoted_path(&options.dir);
+            let advice = format!("{advice}\n        it continues to start, until you stop it (kraft down --dir {dir})");
             failure.next(advice)
         }
     })?;

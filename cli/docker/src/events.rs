@@ -6,7 +6,7 @@ use futures_util::Stream;
 use futures_util::stream::unfold;
 use tokio::sync::watch;
 
-use crate::container::spec::Labels;
+use crate::json::Labels;
 
 /// A client can ask for so many past events. One that reads slowly may fall behind by as many.
 const KEPT: usize = 1024;

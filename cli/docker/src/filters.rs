@@ -8,9 +8,8 @@ use kraft_admin::pattern::Pattern;
 use kraft_admin::percent::decode;
 use serde_json::{Value, json};
 
-use crate::container::spec::Labels;
 use crate::http::Query;
-use crate::json::{elements, entries};
+use crate::json::{Labels, elements, entries};
 
 pub(crate) struct Filters {
     by_name: Value,

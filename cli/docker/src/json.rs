@@ -3,9 +3,12 @@
 //! A value that is missing or has another type counts as empty here. What a stand-in is made of has
 //! types, in `container::spec`.
 
+use std::collections::BTreeMap;
+
 use serde_json::Value;
 
-use crate::container::spec::Labels;
+/// The labels of a container, a network or a volume.
+pub(crate) type Labels = BTreeMap<String, String>;
 
 pub(crate) fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()

@@ -14,8 +14,8 @@ use std::rc::Rc;
 use serde_json::Value;
 
 use crate::container::Container;
-use crate::container::spec::{ContainerSpec, Endpoint, Labels};
-use crate::json::{labels_of, text};
+use crate::container::spec::{ContainerSpec, Endpoint};
+use crate::json::{Labels, labels_of, text};
 
 /// The networks that every engine has. Real containers know no names in these, so they get no
 /// relay. Stand-ins know each other's names here as in any other network.

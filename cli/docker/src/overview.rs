@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-use crate::container::spec::Labels;
+use crate::json::Labels;
 use crate::ports::PortMapping;
 
 /// The engine may be of an earlier version, which lacks some fields.

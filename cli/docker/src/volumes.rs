@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 
 use kraft_platform::stand_in::{VOLUME_DATA, VOLUME_LABELS};
 
-use crate::container::spec::Labels;
+use crate::json::Labels;
 
 pub(crate) struct Volumes {
     dir: PathBuf,

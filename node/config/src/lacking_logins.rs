@@ -8,17 +8,9 @@ use std::collections::BTreeMap;
 use kraft_model::metadata::config::{elements, listener_key};
 
 use super::endpoint;
-use super::reader::Given;
+use super::reader::{Given, LackingLogin};
 use super::sasl::MECHANISMS;
 use super::source::Layer;
-
-pub(super) struct LackingLogin {
-    pub listener: String,
-    pub mechanism: &'static str,
-    /// The listener's `sasl.enabled.mechanisms`.
-    pub enabled: String,
-    pub why: String,
-}
 
 /// Takes these mechanisms out of the keys, and each listener that has no other. Returns a warning
 /// for each listener.

@@ -12,7 +12,6 @@ use kraft_model::metadata::config::{
 use kraft_platform::stand_in::locate_for_writing;
 
 use super::error::{ConfigError, Warning};
-use super::lacking_logins::LackingLogin;
 use super::secrets::{HIDDEN, is_secret};
 
 /// A value and its source.
@@ -20,6 +19,15 @@ use super::secrets::{HIDDEN, is_secret};
 pub(super) struct Given {
     pub value: String,
     pub origin: String,
+}
+
+/// A way to log in that a listener asks for, and that kraft lacks.
+pub(crate) struct LackingLogin {
+    pub listener: String,
+    pub mechanism: &'static str,
+    /// The listener's `sasl.enabled.mechanisms`.
+    pub enabled: String,
+    pub why: String,
 }
 
 /// The configured values, and the errors so far. Reading a value never fails: an invalid one was

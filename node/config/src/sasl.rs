@@ -12,8 +12,7 @@ use kraft_model::metadata::{Endpoint, ScramMechanism, SecurityProtocol};
 use kraft_sasl::oauth::{self, TokenRules, unsigned};
 use kraft_sasl::{Jaas, JaasFile, JavaOptions, Mechanism, PLAIN_MODULE};
 
-use super::lacking_logins::LackingLogin;
-use super::reader::Reader;
+use super::reader::{LackingLogin, Reader};
 
 pub(super) const MECHANISMS: &str = "sasl.enabled.mechanisms";
 const KERBEROS: &str = "GSSAPI";

@@ -11,7 +11,8 @@ use flate2::read::GzDecoder;
 use kraft_platform::stand_in::{StandIn, read_only_volume};
 
 use super::kind::Kind;
-use super::spec::{ContainerSpec, Labels};
+use super::spec::ContainerSpec;
+use crate::json::Labels;
 use crate::volumes::Volumes;
 
 /// This file in a container's directory says that its script only sleeps from now on.

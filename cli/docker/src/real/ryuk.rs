@@ -10,7 +10,7 @@
 use std::ffi::OsString;
 
 use super::discovery::{testcontainers_properties, variable};
-use crate::container::spec::Labels;
+use crate::json::Labels;
 
 /// The variable that switches Ryuk off.
 pub(crate) const DISABLED: &str = "TESTCONTAINERS_RYUK_DISABLED";

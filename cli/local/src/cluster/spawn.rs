@@ -82,7 +82,7 @@ pub(super) fn spawn(
         command.arg("--registry-socket").stdin(OwnedFd::from(registry.try_clone().doing(failed)?));
     }
     command.stdout(log).stderr(errors).process_group(0);
-    command.spawn().doing(failed)
+    command.spawn().doing(|| format!("{} with '{}'", failed(), options.program.display()))
 }
 
 /// The last lines in the log of a process that has failed. On a full disk its reason is not among them, so a further line

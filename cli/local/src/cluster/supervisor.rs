@@ -206,7 +206,7 @@ impl Supervisor<'_> {
     /// The binary may be replaced at this moment, or the disk is full. Other nodes need not stop for it.
     fn try_start(&mut self, index: usize) {
         if let Err(failure) = self.start(index) {
-            let log = vec![failure.to_string()];
+            let log = Vec::from_iter(failure.to_string().lines().map(str::to_owned));
             let exit = LastExit { at_ms: now_ms(), code: None, signal: None, log };
             self.note_exit(index, exit, Duration::ZERO);
         }
