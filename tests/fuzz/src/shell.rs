@@ -21,8 +21,6 @@ use tempfile::TempDir;
 #[global_allocator]
 static ALLOCATOR: Cap<System> = Cap::new(System, 512 << 20);
 
-/// The text of a file that is not mounted. No script can guess it.
-static SECRET: LazyLock<String> = LazyLock::new(|| format!("{:?}", std::time::SystemTime::now()));
 static MACHINE: LazyLock<TempDir> = LazyLock::new(|| tempfile::tempdir().expect("a directory"));
 
 /// It has no programs and no network, so a script reaches no process and no port of this machine.
@@ -59,13 +57,13 @@ fn ignore_broken_pipes() {
 }
 
 /// Makes a container with a mount at `/mnt`, and with a secret beside it.
-fn prepare(machine: &Path) -> io::Result<StandIn> {
+fn prepare(machine: &Path, secret: &str) -> io::Result<StandIn> {
     let container = StandIn(machine.join("container"));
     fs::create_dir_all(container.file("/"))?;
     fs::create_dir_all(machine.join("mounted"))?;
     fs::write(machine.join("mounted/kept"), "kept")?;
-    fs::write(container.dir().join("secret"), &*SECRET)?;
-    fs::write(machine.join("secret"), &*SECRET)?;
+    fs::write(container.dir().join("secret"), secret)?;
+    fs::write(machine.join("secret"), secret)?;
     symlink(machine.join("mounted"), container.file("/mnt"))?;
     Ok(container)
 }
@@ -88,7 +86,9 @@ fn outside(dir: &Path, root: &Path) -> Vec<(PathBuf, Vec<u8>)> {
 }
 
 fuzz_target!(init: ignore_broken_pipes(), |script: &str| {
-    let container = prepare(MACHINE.path()).expect("the directory is ours");
+    // Each run has another one, because the fuzzer learns the texts with which the target compares.
+    let secret = format!("{:?}", std::time::SystemTime::now());
+    let container = prepare(MACHINE.path(), &secret).expect("the directory is ours");
     let root = container.file("/");
     let before = outside(MACHINE.path(), &root);
     let output = tempfile::NamedTempFile::new().expect("a file");
@@ -107,7 +107,7 @@ fuzz_target!(init: ignore_broken_pipes(), |script: &str| {
 
     assert_eq!(outside(MACHINE.path(), &root), before);
     let printed = fs::read(output.path()).expect("it is ours");
-    assert!(!String::from_utf8_lossy(&printed).contains(&*SECRET));
+    assert!(!String::from_utf8_lossy(&printed).contains(&secret));
     // A script may have deleted its root, or have made a file of it.
     let _ = fs::remove_dir_all(&root).or_else(|_| fs::remove_file(root.components().as_path()));
 });
