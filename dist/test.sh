@@ -7,7 +7,7 @@
 #   names                                the static program on a host with systemd's module for names
 #   arm64 macos                          those of dist/build.sh --target; arm64 needs qemu-user-static and Linux 6.7
 #   cargo-git pip-git                    from the last commit. Each compiles kraft; with CARGO_TARGET_DIR its dependencies only once
-#   crates                               `cargo package`, which compiles each crate from its archive
+#   crate                                `cargo package` of the kit for Rust, which compiles it from its archive
 # tests/containers/run.sh has more tests of the image.
 set -euo pipefail
 top=$(cd "$(dirname "$0")/.." && pwd)
@@ -54,7 +54,7 @@ pip-git() {
   works from-pip/bin
   from-pip/bin/python -c 'import kraft_kafka'
 }
-crates() { (cd "$top" && CARGO_PROFILE_DEV_DEBUG=0 cargo package --quiet --locked --workspace); }
+crate() { (cd "$top" && cargo package --quiet --locked --package kraft-kafka); }
 
 program() {
   install -D "$packages/kraft" alone/kraft
@@ -210,7 +210,7 @@ macos() {
   file "$packages/aarch64-apple-darwin/kraft" | grep 'Mach-O 64-bit arm64 executable.*NOUNDEFS'
 }
 
-[ $# -gt 0 ] || set -- program names image deb python java node registries dockerfile advice arm64 macos cargo-git pip-git crates
+[ $# -gt 0 ] || set -- program names image deb python java node registries dockerfile advice arm64 macos cargo-git pip-git crate
 for package in "$@"; do
   printf '== %s\n' "$package"
   "$package"

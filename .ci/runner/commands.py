@@ -17,6 +17,8 @@ TAIL = 30
 
 RUN = f"""Runs what every commit must pass: the checks of the tier `commit` in {TABLE}, or the named ones.
 
+It adds the checks that are marked `early`, unless {RESULTS} has a pass for them and none of their files has changed since.
+
 It needs Rust, a C compiler, Python 3.11, Node.js, Java, Maven and Go. It stops at the first failure, and records nothing."""
 
 LONG = f"""Runs the checks of {TABLE} that are too long for every commit, and records their results in {RESULTS}.
@@ -24,7 +26,7 @@ LONG = f"""Runs the checks of {TABLE} that are too long for every commit, and re
   .ci/long gate       says whether this commit can be released. Run it again to continue after an interruption or a failure
   .ci/long changed    runs the checks outside the gate whose last result is stale or has failed
   .ci/long status     renews the column `stale` of {RESULTS}, and prints the page
-  .ci/long CHECK...   runs these checks
+  .ci/long CHECK...   runs these checks: `models` at its shortest size, `models.changed` at that of the tier `changed`
 
 A failure does not stop the other checks. The output of each is in target/checks. STAGE_MINUTES replaces their time limits.
 The exit code is 0 if all have passed, 1 if one has failed, and 3 if none has failed but this machine could not run one."""
@@ -34,7 +36,7 @@ def run(arguments: list[str]) -> int:
     parser = argparse.ArgumentParser(".ci/run", description=RUN, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("checks", nargs="*", metavar="CHECK", help="`.ci/long --list` shows them")
     table = Table()
-    wanted = table.named(parser.parse_args(arguments).checks) or table.checks(Tier.COMMIT)
+    wanted = table.named(parser.parse_args(arguments).checks) or of_this_commit(table)
 
     def goes_on(outcome: Outcome) -> bool:
         if outcome.status != Status.NOT_RUN:
@@ -42,6 +44,16 @@ def run(arguments: list[str]) -> int:
         return outcome.status == Status.PASSED
 
     return execute(table.with_preparations(wanted), goes_on)
+
+
+def of_this_commit(table: Table) -> list[Step]:
+    wanted, last = table.checks(Tier.COMMIT), results.read()
+    for check in table.checks(Tier.GATE, Tier.CHANGED):
+        if check.is_early and results.is_due(check, last.get(check.name)):
+            wanted.append(check)
+        elif check.is_early:
+            print(f"== {check.name} is left out: none of its files has changed since it passed on {last[check.name].commit}")
+    return wanted
 
 
 def long(arguments: list[str]) -> int:
@@ -68,7 +80,7 @@ def long(arguments: list[str]) -> int:
     if options.list:
         for step in wanted:
             needs = f" (needs {', '.join(step.needs)})" if step.needs else ""
-            print(f"{step.name:20}{step.tier or '':9}{step.about}{needs}")
+            print(f"{step.name:30}{step.about}{needs}")
         return PASSED
     return gate(table, wanted) if options.words == ["gate"] else run_and_record(table, wanted)
 
@@ -82,11 +94,7 @@ def left_of_gate(table: Table) -> list[Step]:
 
 def stale_or_failed(table: Table) -> list[Step]:
     last = results.read()
-    return [
-        check
-        for check in table.checks(Tier.CHANGED)
-        if results.staleness(check, last.get(check.name)) or not last[check.name].has_passed()
-    ]
+    return [check for check in table.checks(Tier.CHANGED) if results.is_due(check, last.get(check.name))]
 
 
 def gate(table: Table, left: list[Step]) -> int:
@@ -166,7 +174,7 @@ def execute(steps: list[Step], goes_on: Callable[[Outcome], bool]) -> int:
         is_interrupted = True
     print()
     for outcome in outcomes:
-        print(f"{outcome.seconds:6.0f} s  {outcome.step.name:20}{outcome.step.lane:9}{outcome.text}")
+        print(f"{outcome.seconds:6.0f} s  {outcome.step.name:30}{outcome.step.lane:9}{outcome.text}")
     seconds = time.monotonic() - began
     print(f"{seconds:6.0f} s  in all, or {seconds / 60:.0f} minutes; {len(outcomes)} of {len(steps)} steps have ended")
     statuses = {outcome.status for outcome in outcomes}

@@ -3,23 +3,27 @@
 import datetime
 import fcntl
 import math
+import re
 from dataclasses import dataclass
 
 from . import repository
 from .repository import RESULTS, ROOT
 from .schedule import LOGS, PASSED, Outcome, Status
-from .table import Step, Table, UsageError, commands_at
+from .table import Step, Table, Tier, UsageError, commands_at, step_name
 
 # A result with this behind its commit is of a working tree that nobody can check out again.
 UNCOMMITTED = " and changes"
 # Such a check is flaky, or something outside the clone has changed.
 PASSED_AGAIN = "passed after a failure on this commit"
-COLUMNS = ["check", "tier", "result", "minutes", "date", "commit", "stale"]
+COLUMNS = ["check", *Tier, "stale"]
+# A check has this in a tier for which it has no size.
+NO_SIZE = "-"
+CELL = re.compile(r"(.+), (\d+) min, ([\d-]+), ([\w ]+)")
 INTRODUCTION = """# The last result of each check
 
-`.ci/long` writes this page. Minutes are those of two shared cores, beside the checks of other lanes. A result is *stale* if a file
-that its check concerns has changed since. That column is of commit {commit}: `.ci/long status` renews it, and
-`.ci/long changed` runs the stale checks that are not part of the gate.
+`.ci/long` writes this page. A check has a size for one or more tiers, and each cell has the result, the minutes, the date and the commit.
+Minutes are those of two shared cores, beside the checks of other lanes. A result is *stale* if a file that it concerns has changed
+since. That column is of commit {commit}, and `.ci/long status` renews it.
 """
 
 
@@ -30,6 +34,9 @@ class Result:
     date: str
     commit: str
 
+    def cell(self) -> str:
+        return f"{self.text}, {self.minutes} min, {self.date}, {self.commit}"
+
     def has_passed(self) -> bool:
         return self.text.startswith(PASSED)
 
@@ -39,6 +46,7 @@ class Result:
 
 
 def read() -> dict[str, Result]:
+    """Returns the results by the names of their steps."""
     page = ROOT / RESULTS
     lines = page.read_text().splitlines() if page.exists() else []
     # A row that is overlooked could be a failure, so each line of the table must be understood.
@@ -46,12 +54,11 @@ def read() -> dict[str, Result]:
     names, results = set[str](), {}
     for line in filter(str.strip, lines[start:]):
         cells = [cell.strip() for cell in line.strip().strip("|").split("|")]
-        if len(cells) != len(COLUMNS) or cells[0] in names:
+        written = {tier: CELL.fullmatch(cell) for tier, cell in zip(Tier, cells[1:]) if cell not in ("", NO_SIZE)}
+        if len(cells) != len(COLUMNS) or cells[0] in names or not all(written.values()):
             raise UsageError(f"{RESULTS} has a line that is no row, or repeats one; mend or delete it: {line}")
-        row = dict(zip(COLUMNS, cells))
-        names.add(row["check"])
-        if row["result"]:
-            results[row["check"]] = Result(row["result"], row["minutes"], row["date"], row["commit"])
+        names.add(cells[0])
+        results |= {step_name(cells[0], tier): Result(*cell.groups()) for tier, cell in written.items() if cell}
     return results
 
 
@@ -68,7 +75,12 @@ def staleness(check: Step, result: Result | None) -> str | None:
         return f"{changed[0]} and {len(changed) - 1} more"
     if changed:
         return changed[0]
-    return None if commands_at(result.commit, check.name) == check.run else "its commands have changed"
+    return None if commands_at(result.commit, check) == check.run else "its commands have changed"
+
+
+def is_due(check: Step, result: Result | None) -> bool:
+    """Tells whether the check must run before anybody may rely on it."""
+    return result is None or not result.has_passed() or staleness(check, result) is not None
 
 
 def record(table: Table, outcome: Outcome, commit: str) -> None:
@@ -83,6 +95,13 @@ def record(table: Table, outcome: Outcome, commit: str) -> None:
     write(table, {outcome.step.name: Result(text, str(math.ceil(outcome.seconds / 60)), today, commit)})
 
 
+def row(sizes: list[Step], results: dict[str, Result]) -> list[str]:
+    """Returns the cells of one check."""
+    cells = {step.tier: results[step.name].cell() if step.name in results else "" for step in sizes}
+    stale = [f"{step.tier}: {why}" for step in sizes if (why := staleness(step, results.get(step.name)))]
+    return [sizes[0].check, *(cells.get(tier, NO_SIZE) for tier in Tier), "; ".join(stale) or "no"]
+
+
 def write(table: Table, new: dict[str, Result]) -> None:
     """Writes the page again, with these results in the place of the earlier ones."""
     LOGS.mkdir(parents=True, exist_ok=True)
@@ -91,12 +110,9 @@ def write(table: Table, new: dict[str, Result]) -> None:
         fcntl.flock(lock, fcntl.LOCK_EX)
         results = read() | new
         rows = [COLUMNS, ["---"] * len(COLUMNS)]
-        for check in table.checks():
-            result = results.get(check.name)
-            cells = [result.text, result.minutes, result.date, result.commit] if result else [""] * 4
-            why = staleness(check, result)
-            rows.append([check.name, str(check.tier), *cells, f"**yes**: {why}" if why else "no"])
-        lines = [INTRODUCTION.format(commit=repository.head() or "unknown"), *(f"| {' | '.join(row)} |" for row in rows)]
+        for name in dict.fromkeys(step.check for step in table.checks()):
+            rows.append(row([step for step in table.checks() if step.check == name], results))
+        lines = [INTRODUCTION.format(commit=repository.head() or "unknown"), *(f"| {' | '.join(cells)} |" for cells in rows)]
         # An interruption leaves the old page or the new one.
         draft = LOGS / "results.md"
         draft.write_text("\n".join(lines) + "\n")

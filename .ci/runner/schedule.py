@@ -2,7 +2,7 @@
 
 Most checks wait for clusters and clients, and use little of a processor. The lane `compute` has the lowest priority, so its
 compilers and searches get the time that is left, and delay no cluster. On a slow machine none may be left, so the time limits
-of that lane count only while it runs alone.
+of that lane count only while it runs alone. The lane `alone` measures speed, so it begins when the others have ended.
 """
 
 import contextlib
@@ -106,6 +106,8 @@ def run(steps: list[Step]) -> Generator[Outcome, None, None]:
                 if lane in running:
                     if outcome := running[lane].outcome():
                         del running[lane]
+                elif lane == Lane.ALONE and (running or any(step.lane != lane for step in waiting)):
+                    continue
                 elif step := next_in(lane, waiting, {step.name for step in steps} - ended.keys()):
                     waiting.remove(step)
                     outcome = obstacle(step, ended)

@@ -12,7 +12,7 @@ from .repository import RECORDED, ROOT, git
 
 TABLE = ".ci/checks.toml"
 DEFAULT_MINUTES = 45
-KEYS = {"about", "run", "tier", "lane", "after", "paths", "needs", "minutes"}
+KEYS = {"about", "run", "lane", "after", "paths", "needs", "minutes", "early"}
 
 
 class UsageError(Exception):
@@ -29,13 +29,15 @@ class Lane(enum.StrEnum):
     MAIN = "main"
     SIDE = "side"
     COMPUTE = "compute"
+    ALONE = "alone"
 
 
 @dataclass(frozen=True)
 class Step:
-    """A step is a check, or it has no tier and prepares checks."""
+    """A step is a check at the size of one tier, or it has no tier and prepares checks."""
 
-    name: str
+    # The name of its entry in the table.
+    check: str
     about: str
     run: str
     tier: Tier | None
@@ -45,12 +47,22 @@ class Step:
     paths: tuple[str, ...]
     needs: tuple[str, ...]
     minutes: float
+    # Whether .ci/run runs it, too, when its last result is stale.
+    is_early: bool
+
+    @property
+    def name(self) -> str:
+        return step_name(self.check, self.tier)
 
 
-def commands_at(commit: str, name: str) -> str | None:
-    """Returns the `run` of a step in the table of another commit, if that has the step."""
+def step_name(check: str, tier: Tier | None) -> str:
+    return f"{check}.{tier}" if tier else check
+
+
+def commands_at(commit: str, step: Step) -> str | None:
+    """Returns the `run` of a check in the table of another commit, if that has the check."""
     try:
-        commands: str = tomllib.loads(git("show", f"{commit}:{TABLE}") or "")[name]["run"]
+        commands: str = tomllib.loads(git("show", f"{commit}:{TABLE}") or "")[step.check][step.tier]["run"]
     except (KeyError, tomllib.TOMLDecodeError):
         return None
     return commands
@@ -66,20 +78,30 @@ class Table:
         self.steps: dict[str, Step] = {}
         for name, entry in document.items():
             try:
-                self.steps[name] = self.parse(name, entry)
+                self.add(name, entry)
             except ValueError as error:
                 raise UsageError(f"{TABLE}, [{name}]: {error}") from error
         awaited = {name for step in self.steps.values() for name in step.after}
         for step in self.steps.values():
             if step.tier is None and step.name not in awaited:
-                raise UsageError(f"{TABLE}, [{step.name}]: it would never run: give it a tier, or name it in another step's 'after'")
+                raise UsageError(f"{TABLE}, [{step.name}]: it would never run: put its 'run' into a tier, or name it in an 'after'")
         if not self.steps:
             raise UsageError(f"{TABLE} has no check")
 
-    def parse(self, name: str, entry: dict[str, Any]) -> Step:
+    def add(self, check: str, entry: dict[str, Any]) -> None:
+        shared = {key: value for key, value in entry.items() if key not in tuple(Tier)}
+        tiers = [tier for tier in Tier if tier in entry]
+        if not tiers:
+            self.steps[check] = self.parse(check, None, shared)
+        for tier in tiers:
+            if "run" in shared or not isinstance(entry[tier], dict):
+                raise ValueError(f"a check has its commands in a tier, such as '{tier}.run'")
+            self.steps[step_name(check, tier)] = self.parse(check, tier, shared | entry[tier])
+
+    def parse(self, check: str, tier: Tier | None, entry: dict[str, Any]) -> Step:
         if unknown := entry.keys() - KEYS:
             raise ValueError(f"there is no key '{unknown.pop()}'; the keys are {', '.join(sorted(KEYS))}")
-        required = {"about", "run", "paths"} if "tier" in entry else {"about", "run"}
+        required = {"about", "run", "paths"} if tier else {"about", "run"}
         if missing := required - entry.keys():
             raise ValueError(f"'{missing.pop()}' is missing")
         for key in ("after", "paths", "needs"):
@@ -88,18 +110,21 @@ class Table:
         # A step can wait only for earlier ones, so the lanes never wait for each other in a circle.
         if later := set(entry.get("after", [])) - self.steps.keys():
             raise ValueError(f"'{later.pop()}' in 'after' is no step above this one")
+        if alone := [name for name in entry.get("after", []) if self.steps[name].lane == Lane.ALONE]:
+            raise ValueError(f"'{alone[0]}' in 'after' runs alone, which is after all other steps")
         if unknown := set(entry.get("needs", [])) - machine.NEEDS.keys():
             raise ValueError(f"'{unknown.pop()}' in 'needs' is none of {', '.join(machine.NEEDS)}")
         return Step(
-            name=name,
+            check=check,
             about=entry["about"],
             run=entry["run"],
-            tier=Tier(entry["tier"]) if "tier" in entry else None,
+            tier=tier,
             lane=Lane(entry.get("lane", Lane.MAIN)),
             after=tuple(entry.get("after", [])),
             paths=(*self.expanded(entry.get("paths", [])), *(f":!{path}" for path in RECORDED)),
             needs=tuple(entry.get("needs", [])),
             minutes=float(os.environ.get("STAGE_MINUTES") or entry.get("minutes", DEFAULT_MINUTES)),
+            is_early=entry.get("early", False),
         )
 
     def expanded(self, paths: list[str]) -> list[str]:
@@ -119,10 +144,14 @@ class Table:
         return [step for step in self.steps.values() if step.tier in (tiers or tuple(Tier))]
 
     def named(self, names: Iterable[str]) -> list[Step]:
+        """The name of a check without a tier means its shortest size."""
+        chosen = []
         for name in names:
-            if name not in self.steps:
+            step = next((step for step in self.steps.values() if name in (step.name, step.check)), None)
+            if step is None:
                 raise UsageError(f"there is no check '{name}'; `.ci/long --list` shows them")
-        return [self.steps[name] for name in names]
+            chosen.append(step)
+        return chosen
 
     def with_preparations(self, wanted: Iterable[Step]) -> list[Step]:
         """Returns these steps and their preparations, in the order of the table."""

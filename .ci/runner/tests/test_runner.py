@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Runs .ci/run and .ci/long in a small repository whose checks only note that they have run."""
 
+import json
 import shutil
 import signal
 import subprocess
@@ -18,8 +19,8 @@ from runner.table import Table
 
 
 def check(name, tier, run="true", **more):
-    keys = {"about": name, "run": f"echo {name} >> target/ran; {run}", "paths": [name], **more, **({"tier": tier} if tier else {})}
-    return f"[{name}]\n" + "".join(f"{key} = {value!r}\n" for key, value in keys.items())
+    keys = {"about": name, f"{tier}.run" if tier else "run": f"echo {name} >> target/ran; {run}", "paths": [name], **more}
+    return f"[{name}]\n" + "".join(f"{key} = {json.dumps(value)}\n" for key, value in keys.items())
 
 
 class RunnerTest(unittest.TestCase):
@@ -71,9 +72,13 @@ class RunnerTest(unittest.TestCase):
                          lane="compute", minutes=1))
         self.call("run", 0)
 
+    def test_the_lane_alone_waits_for_all_others(self):
+        self.table(check("a", "commit", "[ -e target/b ]", lane="alone"), check("b", "commit", "sleep 0.5; touch target/b"))
+        self.call("run", 0, ["b", "a"])
+
     def test_the_gate_repeats_only_what_has_not_passed_on_this_commit(self):
         self.table(check("a", "commit"), check("b", "gate", "[ -e target/mended ]"), check("c", "gate"), check("d", "changed"))
-        self.assertIn("cannot be released: b failed", self.call("long gate", 1, ["a", "b", "c"]))
+        self.assertIn("cannot be released: b.gate failed", self.call("long gate", 1, ["a", "b", "c"]))
         (self.root / "target/mended").touch()
         self.assertRegex(self.call("long gate", 0, ["b"]), "can be released: the gate's 3 checks.*\nThese failed on it at first.*: b")
         self.commit({})
@@ -115,7 +120,7 @@ class RunnerTest(unittest.TestCase):
         (self.root / "target/mended").touch()
         self.call("long gate", 0, ["build", "a"])
         self.call("long s", 1, ["s"])
-        self.assertIn("s failed", self.call("long gate", 1, []))
+        self.assertIn("s.changed failed", self.call("long gate", 1, []))
 
     def test_a_failure_stays_until_a_commit_passes(self):
         self.table(check("a", "gate"), check("build", None, "[ -e cure ]"), check("s", "changed", after=["build"]))
@@ -123,14 +128,14 @@ class RunnerTest(unittest.TestCase):
         (self.root / "cure").touch()
         self.call("long changed", 0, ["build", "s"])
         (self.root / "cure").unlink()
-        self.assertIn("s failed", self.call("long gate", 1, ["a"]))
+        self.assertIn("s.changed failed", self.call("long gate", 1, ["a"]))
 
     def test_a_page_of_results_with_a_conflict_is_refused(self):
         self.table(check("a", "gate"))
         self.call("long gate", 0)
         page = self.root / ".ci/results.md"
         text = page.read_text()
-        for line in ["=======", text.splitlines()[-1]]:
+        for line in ["=======", text.splitlines()[-1], "| b | - | failed | - | no |"]:
             page.write_text(f"{text}{line}\n")
             self.assertIn("mend or delete it", self.call("long gate", 2, []))
 
@@ -146,18 +151,39 @@ class RunnerTest(unittest.TestCase):
         self.call("long changed", 0, [])
         self.commit({"b": "text"})
         page = self.call("long status", 0, [])
-        self.assertRegex(page, r"\| a \| changed \| passed .* \| no \|")
-        self.assertRegex(page, r"\| b \| changed \| passed .* \| \*\*yes\*\*: b \|")
+        self.assertRegex(page, r"\| a \| - \| - \| passed, 1 min, .* \| no \|")
+        self.assertRegex(page, r"\| b \| - \| - \| passed, .* \| changed: b \|")
         self.call("long changed", 0, ["b"])
         (self.root / "a").write_text("not committed")
         self.call("long changed", 0, ["a"])
         (self.root / "a").unlink()
         self.call("long changed", 0, ["a"])
 
+    def test_each_size_of_a_check_has_a_result_of_its_own(self):
+        self.table(check("a", "commit", **{"gate.run": "echo longer >> target/ran", "changed.run": "echo full >> target/ran; false"}))
+        self.call("run", 0, ["a"])
+        self.call("long a", 0, ["a"])
+        self.call("long a.changed", 1, ["full"])
+        self.assertIn("a.changed failed", self.call("long gate", 1, ["longer"]))
+        self.assertRegex(self.call("long status", 0), r"\| a \| passed, [^|]+\| passed, [^|]+\| failed with exit code 1, [^|]+\| no \|")
+
+    def test_run_adds_an_early_check_until_it_has_passed_with_its_files_as_they_are(self):
+        self.table(check("a", "commit"), check("b", "gate", "[ ! -e target/broken ]", early=True), check("c", "gate"))
+        self.call("run", 0, ["a", "b"])
+        self.call("long b", 0, ["b"])
+        self.commit({"unrelated": "text"})
+        self.assertIn("b.gate is left out", self.call("run", 0, ["a"]))
+        self.commit({"b": "text"})
+        self.commit({"unrelated": "other text"})
+        self.call("run", 0, ["a", "b"])
+        (self.root / "target/broken").touch()
+        self.call("long b", 1, ["b"])
+        self.call("run", 1, ["a", "b"])
+
     def test_a_retry_is_reported(self):
         self.table(check("a", "gate", "echo retry: one; echo retry: two"), check("b", "gate", "echo no retry: none"))
-        self.assertRegex(self.call("long gate", 0), "can be released.*\na has passed with 2 retries[^\n]*\n$")
-        self.assertIn("| a | gate | passed with 2 retries |", self.call("long status", 0))
+        self.assertRegex(self.call("long gate", 0), "can be released.*\na.gate has passed with 2 retries[^\n]*\n$")
+        self.assertIn("| a | - | passed with 2 retries, 1 min, ", self.call("long status", 0))
         self.call("long gate", 0, [])
 
     def test_a_name_that_chooses_no_test_fails(self):
@@ -181,7 +207,8 @@ class RunnerTest(unittest.TestCase):
         self.call("run", 0)
 
     def test_a_wrong_table_or_name_runs_nothing(self):
-        for wrong, words in [({"after": ["b"]}, "no step above"), ({"teir": "gate"}, "no key 'teir'"),
+        for wrong, words in [({"after": ["b.commit"]}, "no step above"), ({"gaet.run": "true"}, "no key 'gaet'"),
+                             ({'"run"': "true"}, "commands in a tier"),
                              ({"paths": ["@nothing"]}, "no set 'nothing'"), ({"needs": ["luck"]}, "'luck'"),
                              ({"paths": "src"}, "must be a list")]:
             self.table(check("a", "commit", **wrong), check("b", "commit"))
@@ -193,6 +220,10 @@ class RunnerTest(unittest.TestCase):
 
 
 class TableTest(unittest.TestCase):
+    def test_there_are_at_most_40_checks(self):
+        """More of them are a backlog, which nobody runs."""
+        self.assertLessEqual(len({step.check for step in Table().checks()}), 40)
+
     def test_each_path_of_a_check_has_files(self):
         """A check whose folder has moved would never be stale."""
         for path in {path for step in Table().checks() for path in step.paths if not path.startswith(":!")}:

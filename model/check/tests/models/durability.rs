@@ -162,7 +162,7 @@ fn the_searches_alone_find_the_minimum_of_two_replicas() {
 }
 
 #[test]
-#[ignore = "takes minutes; the check `durability` runs it"]
+#[ignore = "takes minutes; `.ci/long durability.changed` runs it"]
 fn larger_searches_confirm_the_argument_for_three_replicas() {
     for settings in all_settings("abc").iter().filter(|settings| !settings.flush) {
         let Minimum { data_losses, faults, .. } = Minimum::of(settings);
@@ -177,7 +177,7 @@ fn larger_searches_confirm_the_argument_for_three_replicas() {
 }
 
 #[test]
-#[ignore = "takes minutes; the check `durability` runs it"]
+#[ignore = "takes minutes; `.ci/long durability.changed` runs it"]
 fn stories_and_walks_confirm_the_argument_for_larger_partitions() {
     let mut all = Vec::from_iter(
         ["abc", "aab", "abcd", "aabb", "aabc", "abcde", "aabbc", "ababab", "abcabc"]
