@@ -7,7 +7,7 @@ from pathlib import Path
 
 from harness import ROOT, run
 
-SOURCES = {"floor": ["floor", "fetch", "log", "crc32c", "net"], "load": ["load", "consumer", "net"]}
+SOURCES = {"floor": ["floor", "fetch", "log", "crc32c", "net"], "load": ["load", "consumer", "net"], "slower.so": ["slower"]}
 FLAGS = ["-O2", "-std=gnu11", "-D_GNU_SOURCE", "-Wall", "-Wextra", "-Werror"]
 FOLDER = ROOT / "target/speed"
 
@@ -18,5 +18,6 @@ def built(name: str) -> Path:
     sources = [Path(__file__).parent / f"c/{source}.c" for source in SOURCES[name]]
     # Another run may be using the program.
     output = FOLDER / f"{name}.{os.getpid()}"
-    run(os.environ.get("CC", "cc"), *FLAGS, *shlex.split(os.environ.get("CFLAGS", "")), *sources, "-o", output)
+    kind = ["-shared", "-fPIC"] if name.endswith(".so") else []
+    run(os.environ.get("CC", "cc"), *FLAGS, *kind, *shlex.split(os.environ.get("CFLAGS", "")), *sources, "-o", output)
     return output.replace(FOLDER / name)

@@ -61,6 +61,7 @@ class Schedule:
     # Is written after each workload.
     results_file: Path | None = None
     failures: list[str] = field(default_factory=list)
+    is_quiet: bool = False
 
     def measure(self, rows: Sequence[Row]) -> None:
         try:
@@ -96,7 +97,8 @@ class Schedule:
             self.results.write(self.results_file)
         failures = [f"{names} on {it.system.name}: {it.failure}" for it in entrants if it.failure]
         self.failures += failures
-        progress("\n".join([f"{time.monotonic() - began:6.1f} s  {names}", *(f"failed: {it}" for it in failures)]))
+        if not self.is_quiet:
+            progress("\n".join([f"{time.monotonic() - began:6.1f} s  {names}", *(f"failed: {it}" for it in failures)]))
 
     def take_turns(self, workload: Workload, entrants: Sequence[Entrant], profile_name: str) -> None:
         for entrant in entrants:
