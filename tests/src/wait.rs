@@ -22,6 +22,11 @@ pub fn eventually<T>(what: &str, mut probe: impl FnMut() -> Option<T>) -> T {
     }
 }
 
+/// Whether tests judge how long something has taken. That depends on the machine, so only the check `release` asks for it.
+pub fn judges_times() -> bool {
+    std::env::var("KRAFT_TEST_LATENCY").is_ok_and(|value| value == "1")
+}
+
 /// The median of some measurements.
 pub fn median(mut values: Vec<Duration>) -> Duration {
     values.sort();

@@ -59,7 +59,7 @@ fn a_seed_repeats_the_same_run() {
 }
 
 #[test]
-#[ignore = "it tests the checker itself: .ci/run runs it"]
+#[ignore = "it tests the checker itself: `.ci/run checkers` runs it"]
 fn a_failed_run_is_made_simpler() {
     // In each epoch two of the three nodes can win the election, also without any fault.
     let run = run(&["--seed", "5", "--bug", "majority-is-half", "--shrink"]);
@@ -72,7 +72,7 @@ fn a_failed_run_is_made_simpler() {
 }
 
 #[test]
-#[ignore = "it tests the checker itself: .ci/run runs it"]
+#[ignore = "it tests the checker itself: `.ci/run checkers` runs it"]
 fn a_header_that_is_believed_stops_a_partition_or_changes_its_records() {
     let expected = [
         ("unchecked-end", "a partition with two intact replicas accepts records"),
@@ -91,7 +91,7 @@ fn a_header_that_is_believed_stops_a_partition_or_changes_its_records() {
 }
 
 #[test]
-#[ignore = "it tests the checker itself: .ci/run runs it"]
+#[ignore = "it tests the checker itself: `.ci/run checkers` runs it"]
 fn bugs_in_the_machines_are_found() {
     let expected = [
         ("restart-as-leader", "a restarted node is neither leader nor candidate"),

@@ -152,7 +152,9 @@ fn sighup_makes_a_node_read_its_certificates_and_keys_at_once() {
         let renewed = log.matches("new connections get the renewed certificate").count();
         (renewed == 3 && log.contains("tokens are checked with new keys")).then_some(())
     });
-    assert!(sent.elapsed() < Duration::from_secs(5), "this was the look after 10 seconds");
+    if kraft_tests::wait::judges_times() {
+        assert!(sent.elapsed() < Duration::from_secs(5), "this was the look after 10 seconds");
+    }
     assert_eq!(local.json(&["status"])["nodes"][0]["pid"], pid);
 }
 

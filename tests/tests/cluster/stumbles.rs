@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use kraft_tests::eventually;
 use kraft_tests::local::{Local, shared, shared_plaintext};
+use kraft_tests::wait::judges_times;
 
 /// Commands once waited for half a minute until they said what was wrong.
 const SOON: Duration = Duration::from_secs(10);
@@ -14,12 +15,18 @@ fn text(output: &[u8]) -> String {
     String::from_utf8_lossy(output).into_owned()
 }
 
+#[track_caller]
+fn soon<T>(command: impl FnOnce() -> T) -> T {
+    let began = Instant::now();
+    let outcome = command();
+    assert!(!judges_times() || began.elapsed() < SOON, "it took {:?}", began.elapsed());
+    outcome
+}
+
 /// The message of a command that must fail soon.
 #[track_caller]
 fn fails_soon(local: &Local, arguments: &[&str]) -> String {
-    let began = Instant::now();
-    let (_, message) = local.failure(arguments);
-    assert!(began.elapsed() < SOON, "kraft {arguments:?} took {:?}: {message}", began.elapsed());
+    let (_, message) = soon(|| local.failure(arguments));
     message
 }
 
@@ -28,9 +35,7 @@ fn what_does_not_exist_is_an_error_at_once() {
     let local = shared();
     let message = fails_soon(local, &["topics", "delete", "nope"]);
     assert!(message.contains("'nope' does not exist"), "{message}");
-    let began = Instant::now();
-    local.run(&["topics", "delete", "nope", "--if-exists"]);
-    assert!(began.elapsed() < SOON);
+    soon(|| local.run(&["topics", "delete", "nope", "--if-exists"]));
     let message = fails_soon(local, &["brokers", "describe", "99"]);
     assert!(message.contains("no active broker 99"), "{message}");
     let unused = TcpListener::bind("127.0.0.1:0").expect("a port is free");
@@ -223,15 +228,12 @@ fn nodes_that_are_held_or_paused_start_again_with_the_cluster() {
     let local = Local::up(&["--combined", "3"]);
     local.run(&["kill", "2", "--stay-down"]);
     local.run(&["pause", "3"]);
-    let began = Instant::now();
-    let output = local.output(&["up", "--detach"]);
+    let output = soon(|| local.output(&["up", "--detach"]));
     let message = text(&output.stderr);
-    assert!(output.status.success() && began.elapsed() < SOON, "{message}");
+    assert!(output.status.success(), "{message}");
     assert!(message.contains("node 2 was held down") && message.contains("node 3 was paused"));
     let script = r#""$KRAFT" kill 2 --stay-down"#;
     let mut command = local.command(&["run", "--verify", "--", "sh", "-c", script]);
     command.env("KRAFT", kraft_tests::binary::binary()).stdout(Stdio::null());
-    let began = Instant::now();
-    assert!(command.status().expect("kraft runs").success());
-    assert!(began.elapsed() < SOON);
+    assert!(soon(|| command.status()).expect("kraft runs").success());
 }

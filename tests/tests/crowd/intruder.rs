@@ -13,11 +13,12 @@ use kraft_tests::load::{Acked, assert_nothing_lost, slowest};
 use kraft_tests::local::Local;
 use kraft_tests::producer::{Producer, batch, values};
 use kraft_tests::tunnel::Tunnel;
+use kraft_tests::wait::judges_times;
 use kraft_tests::wire::{self, Connection};
 use serde_json::Value;
 
 use super::attacks::{self, FOREIGN, OWN, connect};
-use super::{ALONE, MEMORY_MIB, PAUSE, PRELOADED, allowed, judges_times, memory, processor_time};
+use super::{ALONE, MEMORY_MIB, PAUSE, PRELOADED, allowed, memory, processor_time};
 
 const USERS: &str = "--set=listener.name.sasl_ssl.plain.sasl.jaas.config=\
                      org.apache.kafka.common.security.plain.PlainLoginModule required \

@@ -17,6 +17,7 @@ use kraft_tests::crowd::{Crowd, Size};
 use kraft_tests::load::{Load, assert_nothing_lost, read_all, slowest};
 use kraft_tests::node::Limits;
 use kraft_tests::producer::{Producer, batch};
+use kraft_tests::wait::judges_times;
 use kraft_tests::wire::{self, Connection};
 use kraft_tests::{Cluster, Layout, eventually};
 
@@ -41,10 +42,6 @@ const PRELOADED: usize = 24;
 
 /// One attack at a time, because the machine has to run all clients.
 static ALONE: Mutex<()> = Mutex::new(());
-
-fn judges_times() -> bool {
-    std::env::var("KRAFT_TEST_LATENCY").is_ok_and(|value| value == "1")
-}
 
 fn seconds() -> Duration {
     let given = std::env::var("KRAFT_TEST_SECONDS").ok().and_then(|text| text.parse().ok());

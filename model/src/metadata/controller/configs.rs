@@ -250,12 +250,15 @@ fn edit_list(
     };
     let now = before.get(name).map_or(default, String::as_str);
     let mut list: Vec<&str> = config::elements(now).collect();
+    // The set has the items and not the list, because one short request can name many long lists.
+    let mut named: BTreeSet<&str> = config::elements(items).collect_by_insert();
     if append {
-        let mut known: BTreeSet<&str> = list.iter().copied().collect_by_insert();
-        list.extend(config::elements(items).filter(|item| known.insert(item)));
+        for item in &list {
+            named.remove(item);
+        }
+        list.extend(config::elements(items).filter(|item| named.remove(item)));
     } else {
-        let removed: BTreeSet<&str> = config::elements(items).collect_by_insert();
-        list.retain(|item| !removed.contains(item));
+        list.retain(|item| !named.contains(item));
     }
     Ok(list.join(","))
 }

@@ -1,5 +1,6 @@
-//! No request blocks the controller: one that fits a client's frame of 64 KiB takes not much longer
-//! than the largest valid request. Both are measured here in CPU time of this thread.
+//! No request blocks the controller: one that fits a client's frame of 64 KiB is not much more work
+//! than the largest valid request. Work is counted in allocated bytes. With `KRAFT_TEST_LATENCY=1`
+//! the processor time of this thread is judged, too.
 
 use std::fs;
 use std::sync::Arc;
@@ -15,12 +16,8 @@ use kraft_model::{ClusterId, Epoch, Incarnation, NodeId, Offset, TopicId, TopicP
 
 const TOPICS: u128 = 10_000;
 const BROKERS: i32 = 50;
-/// A request may take this many times as long as the reference. The slowest takes up to 7 times as
-/// long, depending on the processor, and has 31 times the work without its limit.
-const MAX_RATIO: u64 = 20;
-/// A virtual machine charges a thread for its host's pauses, too. Those hit one round, and work
-/// without a limit is slow in all.
-const ROUNDS: usize = 5;
+/// A request may cost this many times as much as the largest valid one.
+const MAX_RATIO: u64 = 5;
 
 const LIST: &str = "follower.replication.throttled.replicas";
 
@@ -76,6 +73,12 @@ fn image() -> Image {
     image
 }
 
+#[derive(Debug)]
+struct Cost {
+    allocated_bytes: u64,
+    nanoseconds: u64,
+}
+
 struct LoadedController {
     controller: Controller,
     next: u64,
@@ -92,13 +95,12 @@ impl LoadedController {
         LoadedController { controller, next: 0 }
     }
 
-    /// The CPU time that the request takes.
-    fn cost(&mut self, request: Request) -> u64 {
+    fn cost(&mut self, request: Request) -> Cost {
         self.next += 1;
         let event = Event::Request { id: self.next, request, entropy: self.next };
         let (before, mut fx) = (used(), Vec::new());
-        self.controller.step(event, &mut fx);
-        used() - before
+        let allocations = allocation_counter::measure(|| self.controller.step(event, &mut fx));
+        Cost { allocated_bytes: allocations.bytes_total, nanoseconds: used() - before }
     }
 }
 
@@ -181,22 +183,20 @@ fn hostile() -> Vec<(&'static str, Request)> {
     ]
 }
 
-/// Sends each hostile request to a new controller, and describes the first that takes too long.
-fn first_slow_request() -> Option<String> {
-    let mut loaded = LoadedController::new();
-    let largest = (0..2).map(|n| new_topic(format!("largest{n}"), 4_990, 3));
-    let reference = loaded.cost(create(largest, false));
-    assert!(loaded.controller.latest().end > Offset(MAX_RECORDS_PER_BATCH as i64), "it is done");
-    hostile().into_iter().find_map(|(what, request)| {
-        let cost = loaded.cost(request);
-        println!("{what}: {:.2} of the largest", cost as f64 / reference as f64);
-        let is_slow = cost >= MAX_RATIO * reference;
-        is_slow.then(|| format!("{what}: {cost} ns, the largest {reference} ns"))
-    })
-}
-
 #[test]
-fn no_request_of_64_kib_takes_much_longer_than_the_largest_valid_one() {
-    let slow_rounds: Vec<String> = (0..ROUNDS).map_while(|_| first_slow_request()).collect();
-    assert!(slow_rounds.len() < ROUNDS, "{slow_rounds:#?}");
+fn no_request_of_64_kib_costs_much_more_than_the_largest_valid_one() {
+    let judges_times = std::env::var("KRAFT_TEST_LATENCY").is_ok_and(|value| value == "1");
+    let mut loaded = LoadedController::new();
+    let topics = (0..2).map(|n| new_topic(format!("largest{n}"), 4_990, 3));
+    let largest = loaded.cost(create(topics, false));
+    assert!(loaded.controller.latest().end > Offset(MAX_RECORDS_PER_BATCH as i64), "it is done");
+    for (what, request) in hostile() {
+        let cost = loaded.cost(request);
+        let figures = format!("{what}: {cost:?}, the largest: {largest:?}");
+        println!("{figures}");
+        assert!(cost.allocated_bytes < MAX_RATIO * largest.allocated_bytes, "{figures}");
+        if judges_times {
+            assert!(cost.nanoseconds < MAX_RATIO * largest.nanoseconds, "{figures}");
+        }
+    }
 }

@@ -73,7 +73,7 @@ const NEEDLESS: &[&str] = &[
 ];
 
 #[test]
-#[ignore = "it tests the checker itself: .ci/run runs it"]
+#[ignore = "it tests the checker itself: `.ci/run checkers` runs it"]
 fn each_fsync_is_needed() {
     let mut sites: BTreeMap<String, BTreeSet<usize>> = BTreeMap::new();
     for (number, (_, story)) in STORIES.iter().enumerate() {

@@ -21,7 +21,7 @@ fn report(options: &str, code: i32) -> Value {
 }
 
 #[test]
-#[ignore = "it simulates many clusters: .ci/run runs it"]
+#[ignore = "it simulates many clusters: `.ci/run checkers` runs it"]
 fn a_report_counts_records_and_only_the_faults_that_are_not_left_out() {
     let help = printed(&Local::empty().output(&["sim", "--without", "?"]));
     let kinds = help.split_once("values: ").and_then(|(_, rest)| rest.split_once(']'));
@@ -42,7 +42,7 @@ fn a_report_counts_records_and_only_the_faults_that_are_not_left_out() {
 }
 
 #[test]
-#[ignore = "it simulates many clusters: .ci/run runs it"]
+#[ignore = "it simulates many clusters: `.ci/run checkers` runs it"]
 fn a_story_has_the_numbers_of_its_faults_and_they_can_be_left_out() {
     // An ambush has no number, and can come before the first fault.
     let bug = "--mutate restart-as-leader --steps 5000 --without ambush";
@@ -65,7 +65,7 @@ fn a_story_has_the_numbers_of_its_faults_and_they_can_be_left_out() {
 }
 
 #[test]
-#[ignore = "it simulates many clusters: .ci/run runs it"]
+#[ignore = "it simulates many clusters: `.ci/run checkers` runs it"]
 fn a_bug_that_must_be_found_and_is_not_has_exit_code_3() {
     let local = Local::empty();
     let output = sim(&local, "--mutate vote-twice --seeds 0 --report report.json");
@@ -74,7 +74,7 @@ fn a_bug_that_must_be_found_and_is_not_has_exit_code_3() {
 }
 
 #[test]
-#[ignore = "it simulates many clusters: .ci/run runs it"]
+#[ignore = "it simulates many clusters: `.ci/run checkers` runs it"]
 fn without_the_simulation_the_error_says_how_to_install_it() {
     // A link in the same file system, because a copy of the program is large.
     let dir = tempfile::tempdir_in(binary().parent().expect("a directory")).expect("a directory");
