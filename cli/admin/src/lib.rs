@@ -30,7 +30,6 @@ pub mod writing;
 use std::future::Future;
 
 use futures_util::future::LocalBoxFuture;
-pub use kraft_base::http::percent;
 use kraft_output::{Context, Failure};
 
 /// Runs `work` on this thread.

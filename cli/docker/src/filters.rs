@@ -5,7 +5,7 @@
 use std::io;
 
 use kraft_admin::pattern::Pattern;
-use kraft_admin::percent::decode;
+use kraft_text::percent::decode;
 use serde_json::{Value, json};
 
 use crate::http::Query;

@@ -13,7 +13,7 @@ use http_body_util::{BodyExt, Full, StreamBody};
 use hyper::StatusCode;
 use hyper::body::{Bytes, Frame, Incoming};
 use hyper::header::HeaderValue;
-use kraft_admin::percent::decode;
+use kraft_text::percent::decode;
 use serde_json::{Value, json};
 
 pub(crate) type Body = UnsyncBoxBody<Bytes, Infallible>;

@@ -34,10 +34,10 @@ use std::time::Instant;
 use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;
 use hyper::{Method, Request, StatusCode};
-use kraft_admin::percent::decode;
 use kraft_admin::requests::groups;
 use kraft_local::cluster::{ask_report, has_report};
 use kraft_output::{Context, Failure};
+use kraft_text::percent::decode;
 use serde::de::DeserializeOwned;
 use tokio::task::{spawn_blocking, spawn_local};
 

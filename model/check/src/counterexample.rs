@@ -4,7 +4,7 @@ use std::fmt;
 
 use stateright::{Expectation, Model};
 
-use super::Checked;
+use super::any_model::{AnyAction, AnyModel, AnyState};
 
 /// The way from an initial state to a violated invariant.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -39,24 +39,23 @@ pub(super) fn violated<M: Model>(model: &M, state: &M::State) -> Option<&'static
 
 impl Counterexample {
     /// Describes `actions` from `start` on. They must lead to a violation of `property`.
-    pub(super) fn of<M: Checked>(
-        model: &M,
-        start: &M::State,
-        actions: &[M::Action],
+    pub(super) fn of(
+        model: &dyn AnyModel,
+        start: &AnyState,
+        actions: &[AnyAction],
         property: &'static str,
         unique_states: usize,
     ) -> Counterexample {
         let mut steps = Vec::with_capacity(actions.len());
         let mut state = start.clone();
         for action in actions {
-            let after =
-                model.next_state(&state, action.clone()).expect("the action is possible again");
+            let after = model.next_state(&state, action).expect("the action is possible again");
             let text = model.describe_step(&state, action, &after);
             steps.push(Step { action: format!("{action:?}"), text });
             state = after;
         }
         assert!(
-            violated(model, &state) == Some(property),
+            model.violated(&state) == Some(property),
             "the last state of a counterexample violates its property",
         );
         Counterexample {

@@ -1,17 +1,19 @@
 //! Visits all states of a model.
 //!
-//! This uses stateright's depth-first search, which is the fastest for flat states and uses the
-//! least memory. All invariants of the model are combined into one `always` property. The
+//! This uses stateright's depth-first search, which uses the least memory.
+//! All invariants of the model are combined into one `always` property. The
 //! `sometimes` properties are checked along the way: stateright itself would clone its path for
 //! every state in which one of them holds.
 
+use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use stateright::{Checker, Expectation, HasDiscoveries, Model, Property};
 
-use super::search::counterexample_within;
+use super::any_model::{AnyModel, AnyState, erase};
+use super::search::shortest_counterexample;
 use super::{Checked, Outcome, SearchLimits};
 
 /// Visits every state of `model`.
@@ -22,16 +24,17 @@ pub fn explore<M: Checked>(model: &M) -> Outcome {
 /// Visits the states of `model` until a limit is reached or an invariant is violated. Then it also
 /// searches for the shortest counterexample.
 pub fn explore_within<M: Checked>(model: &M, limits: &SearchLimits) -> Outcome {
-    let (watched, symmetry) = (Watched::new(model.clone()), model.symmetry());
+    explore_any(&erase(model), limits)
+}
+
+fn explore_any(model: &Arc<dyn AnyModel>, limits: &SearchLimits) -> Outcome {
+    let watched = Watched::new(Arc::clone(model));
     let witnesses = Arc::clone(&watched.witnesses);
     let began = Instant::now();
     let mut builder =
         watched.checker().threads(limits.threads).finish_when(HasDiscoveries::AnyFailures);
     if limits.states < usize::MAX {
         builder = builder.target_state_count(limits.states);
-    }
-    if let Some(representative) = symmetry {
-        builder = builder.symmetry_fn(representative);
     }
     let checker = builder.spawn_dfs();
     while !checker.is_done() {
@@ -58,7 +61,7 @@ pub fn explore_within<M: Checked>(model: &M, limits: &SearchLimits) -> Outcome {
     if violated {
         let unbounded =
             SearchLimits { progress: Arc::clone(&limits.progress), ..SearchLimits::default() };
-        outcome.violation = counterexample_within(model, &unbounded);
+        outcome.violation = shortest_counterexample(&**model, &unbounded);
         outcome.seconds = began.elapsed().as_secs_f64();
     }
     outcome
@@ -70,71 +73,95 @@ const UPDATE_INTERVAL: Duration = Duration::from_millis(2);
 const HOLDS: &str = "every invariant holds";
 
 /// A `sometimes` property, and whether some state has met it.
-struct Witness<M: Model> {
+struct Witness {
     name: &'static str,
-    condition: fn(&M, &M::State) -> bool,
+    /// Its place among the model's properties.
+    index: usize,
     seen: AtomicBool,
+}
+
+/// A state that the search has reached. Stateright tells states apart by their hashes, so of the states that a
+/// symmetry makes equal it visits only the first.
+#[derive(Clone, PartialEq, Debug)]
+struct Reached {
+    state: AnyState,
+    fingerprint: u64,
+}
+
+impl Hash for Reached {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        hasher.write_u64(self.fingerprint);
+    }
 }
 
 /// The model with its invariants combined into one, and its `sometimes` properties checked by this
 /// type.
-struct Watched<M: Model> {
-    model: M,
-    invariants: Vec<fn(&M, &M::State) -> bool>,
-    witnesses: Arc<Vec<Witness<M>>>,
+struct Watched {
+    model: Arc<dyn AnyModel>,
+    witnesses: Arc<Vec<Witness>>,
 }
 
-impl<M: Checked> Watched<M> {
-    fn new(model: M) -> Self {
-        let mut invariants = Vec::new();
+impl Watched {
+    fn new(model: Arc<dyn AnyModel>) -> Self {
         let mut witnesses = Vec::new();
-        for Property { expectation, name, condition } in model.properties() {
+        for (index, (expectation, name)) in model.properties().into_iter().enumerate() {
             match expectation {
-                Expectation::Always => invariants.push(condition),
+                Expectation::Always => {}
                 Expectation::Sometimes => {
-                    witnesses.push(Witness { name, condition, seen: AtomicBool::new(false) });
+                    witnesses.push(Witness { name, index, seen: AtomicBool::new(false) });
                 }
                 Expectation::Eventually => {
                     panic!("{name}: `eventually` overlooks cycles and is not used")
                 }
             }
         }
-        Watched { model, invariants, witnesses: Arc::new(witnesses) }
+        Watched { model, witnesses: Arc::new(witnesses) }
+    }
+
+    fn reached(&self, state: AnyState) -> Reached {
+        let fingerprint =
+            self.model.representative(&state).as_ref().unwrap_or(&state).fingerprint();
+        Reached { state, fingerprint }
     }
 
     /// Called once for every visited state.
-    fn holds(&self, state: &M::State) -> bool {
+    fn holds(&self, Reached { state, .. }: &Reached) -> bool {
         for witness in self.witnesses.iter() {
-            if !witness.seen.load(Ordering::Relaxed) && (witness.condition)(&self.model, state) {
+            if !witness.seen.load(Ordering::Relaxed) && self.model.meets(witness.index, state) {
                 witness.seen.store(true, Ordering::Relaxed);
             }
         }
-        self.invariants.iter().all(|invariant| invariant(&self.model, state))
+        self.model.violated(state).is_none()
     }
 }
 
-impl<M: Checked> Model for Watched<M> {
-    type State = M::State;
-    type Action = M::Action;
+impl Model for Watched {
+    type State = Reached;
+    /// An action is the state to which it leads, which saves an allocation for each step.
+    type Action = Reached;
 
-    fn init_states(&self) -> Vec<M::State> {
-        self.model.init_states()
+    fn init_states(&self) -> Vec<Reached> {
+        let states = self.model.init_states().into_iter();
+        states
+            .filter(|state| self.model.within_boundary(state))
+            .map(|state| self.reached(state))
+            .collect()
     }
 
-    fn actions(&self, state: &M::State, actions: &mut Vec<M::Action>) {
-        self.model.actions(state, actions);
+    fn actions(&self, before: &Reached, successors: &mut Vec<Reached>) {
+        self.model.for_each_successor(&before.state, &mut |_, after| {
+            if self.model.within_boundary(&after) {
+                successors.push(self.reached(after));
+            }
+        });
     }
 
-    fn next_state(&self, state: &M::State, action: M::Action) -> Option<M::State> {
-        self.model.next_state(state, action)
+    fn next_state(&self, _: &Reached, after: Reached) -> Option<Reached> {
+        Some(after)
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
         vec![Property::always(HOLDS, Self::holds)]
-    }
-
-    fn within_boundary(&self, state: &M::State) -> bool {
-        self.model.within_boundary(state)
     }
 }
 

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use stateright::Model;
 
 use super::Checked;
-use super::erased::{Draw, KraftModel};
+use super::shown::{Draw, KraftModel};
 
 /// Serves the Explorer for `model` at `address`, until the process ends. It has no picture.
 pub fn serve<M: Checked>(model: &M, address: SocketAddr) {

@@ -6,9 +6,9 @@
 //! first step with another number has the changed behaviour. In later steps all numbers may differ.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use super::Checked;
+use super::any_model::{AnyModel, AnyState, erase};
 use super::fingerprints::Fingerprints;
 use kraft_model::collect::CollectByInsert;
 
@@ -20,26 +20,29 @@ type Count = (usize, usize);
 
 /// The numbers of each step in a line, such as `Append 1 5, Crash 3 12`.
 pub fn first_steps<M: Checked>(model: &M) -> Vec<String> {
+    first_steps_of(&*erase(model))
+}
+
+fn first_steps_of(model: &dyn AnyModel) -> Vec<String> {
     let mut seen = Fingerprints::new();
-    let mut add = |state: &M::State| {
-        seen.insert(BuildHasherDefault::<DefaultHasher>::default().hash_one(state))
-    };
-    let mut level: Vec<M::State> = model.init_states().into_iter().filter(|it| add(it)).collect();
+    let mut is_new = |state: &AnyState| seen.insert(state.fingerprint());
+    let mut level: Vec<AnyState> = model.init_states().into_iter().filter(&mut is_new).collect();
     let (mut states, mut lines) = (level.len(), Vec::new());
     while !level.is_empty() && states < STATES {
         let mut counts = BTreeMap::<String, Count>::new();
         let mut next = Vec::new();
-        for (state, action) in level.iter().flat_map(|state| possible(model, state)) {
-            let kind = model.kind_of(state, &action);
-            let Some(after) = model.next_state(state, action) else { continue };
-            if !model.within_boundary(&after) {
-                continue;
-            }
-            let count = counts.entry(kind).or_default();
-            *count = (count.0 + 1, count.1 + possible(model, &after).len());
-            let after = model.symmetry().map_or_else(|| after.clone(), |one_of| one_of(&after));
-            if add(&after) {
-                next.push(after);
+        for state in &level {
+            for action in model.actions(state) {
+                let Some(after) = model.next_state(state, &action) else { continue };
+                if !model.within_boundary(&after) {
+                    continue;
+                }
+                let count = counts.entry(model.kind_of(state, &action)).or_default();
+                *count = (count.0 + 1, count.1 + model.actions(&after).len());
+                let after = model.representative(&after).unwrap_or(after);
+                if is_new(&after) {
+                    next.push(after);
+                }
             }
         }
         let words = counts.iter().map(|(kind, (times, after))| format!("{kind} {times} {after}"));
@@ -50,14 +53,8 @@ pub fn first_steps<M: Checked>(model: &M) -> Vec<String> {
     lines
 }
 
-fn possible<'a, M: Checked>(model: &M, state: &'a M::State) -> Vec<(&'a M::State, M::Action)> {
-    let mut actions = Vec::new();
-    model.actions(state, &mut actions);
-    actions.into_iter().map(|action| (state, action)).collect()
-}
-
 /// The names in an action without its numbers: `Timeout(1, Fetch)` is a `Timeout Fetch`.
-pub(super) fn kind(action: &impl std::fmt::Debug) -> String {
+pub(super) fn kind(action: &dyn std::fmt::Debug) -> String {
     let text = format!("{action:?}");
     let words = text.split(|letter: char| !letter.is_alphanumeric());
     let names = words.filter(|word| word.starts_with(|first: char| first.is_ascii_uppercase()));

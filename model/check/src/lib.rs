@@ -13,6 +13,7 @@
 #![warn(unreachable_pub)]
 
 mod about;
+mod any_model;
 pub mod balancer;
 pub mod broker;
 mod charges;
@@ -24,7 +25,6 @@ mod count;
 mod counterexample;
 pub mod damage;
 pub mod durability;
-mod erased;
 mod explore;
 mod explorer;
 mod fingerprints;
@@ -53,6 +53,7 @@ pub mod schemas;
 mod search;
 pub mod share;
 mod shared;
+mod shown;
 pub mod streams;
 #[cfg(test)]
 mod stuck;
@@ -62,7 +63,6 @@ mod value;
 pub use about::{About, about};
 pub use count::{Count, Projected, count};
 pub use counterexample::{Counterexample, Step};
-pub use erased::Draw;
 pub use explore::{explore, explore_within};
 pub use explorer::serve;
 pub use first_steps::{first_difference, first_steps};
@@ -71,6 +71,7 @@ pub use outcome::{Outcome, SearchLimits};
 pub use progress::Progress;
 pub use replay::{End, Replayed, replay};
 pub use search::{counterexample, counterexample_within, search_within};
+pub use shown::Draw;
 pub use value::Value;
 
 use std::fmt::Debug;
@@ -79,8 +80,8 @@ use std::net::SocketAddr;
 
 use kraft_model::{Bug, Rules};
 
-use erased::KraftModel;
 use scene::Scene;
+use shown::KraftModel;
 
 /// The rules with at most one bug.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -157,7 +158,7 @@ pub trait Checked:
 /// How long a configuration takes. This decides when it runs.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Tier {
-    /// Under a minute: runs on every commit.
+    /// Under a minute: runs after every change of the models.
     Quick,
     /// Minutes.
     Full,

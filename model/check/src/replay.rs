@@ -2,8 +2,8 @@
 
 use stateright::{Model, Path};
 
-use super::erased::{Erased, KraftModel};
 use super::scene::Frame;
+use super::shown::{KraftModel, ShownAction, ShownState};
 use super::{Checked, Step};
 
 /// The result of a replay.
@@ -44,17 +44,17 @@ fn replay_erased(model: &KraftModel, actions: &[String]) -> Replayed {
     // The first of equals: `max_by_key` would take the last.
     let longest = runs.reduce(|one, other| if other.1.len() > one.1.len() { other } else { one });
     let (start, taken) = longest.expect("a model has an initial state");
-    let mut state = start.clone();
+    let mut last = start.clone();
     let mut steps = Vec::with_capacity(taken.len());
     for action in &taken {
-        let Some(after) = model.next_state(&state, action.clone()) else { break };
-        let text = model.inner.describe(&state, action, &after);
+        let Some(after) = model.next_state(&last, action.clone()) else { break };
+        let text = model.inner.describe_step(&last.state, &action.action, &after.state);
         steps.push(Step { action: format!("{action:?}"), text });
-        state = after;
+        last = after;
     }
-    let end = match model.inner.violated(&state) {
+    let end = match model.inner.violated(&last.state) {
         _ if taken.len() < actions.len() => End::Impossible,
-        Some(property) => End::Violated { property, rule: model.inner.rule(property) },
+        Some(property) => End::Violated { property, rule: model.inner.rule_of(property) },
         None => End::Holds,
     };
     let frames = model.frames(&start, &taken);
@@ -64,14 +64,18 @@ fn replay_erased(model: &KraftModel, actions: &[String]) -> Replayed {
         steps,
         end,
         page,
-        given: model.inner.given(),
+        given: model.inner.given_steps(),
         frames,
-        evidence: model.inner.lacks(&state),
+        evidence: model.inner.evidence(&last.state),
     }
 }
 
 /// The actions that are possible from `start` on, up to the first that is not.
-fn possible(model: &KraftModel, start: Erased, wanted: &[String]) -> (Erased, Vec<Erased>) {
+fn possible(
+    model: &KraftModel,
+    start: ShownState,
+    wanted: &[String],
+) -> (ShownState, Vec<ShownAction>) {
     let mut taken = Vec::new();
     let mut state = start.clone();
     for wanted in wanted {

@@ -5,11 +5,9 @@
 //! each with the parent's row and the number of the action. A counterexample is replayed from the
 //! initial state.
 
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
-
 use std::time::Instant;
 
-use super::counterexample::violated;
+use super::any_model::{AnyModel, AnyState, erase};
 use super::fingerprints::Fingerprints;
 use super::{Checked, Counterexample, Outcome, SearchLimits};
 
@@ -30,11 +28,22 @@ pub fn counterexample_within<M: Checked>(
     model: &M,
     limits: &SearchLimits,
 ) -> Option<Counterexample> {
+    shortest_counterexample(&*erase(model), limits)
+}
+
+pub(super) fn shortest_counterexample(
+    model: &dyn AnyModel,
+    limits: &SearchLimits,
+) -> Option<Counterexample> {
     Search::new(model).run(limits)
 }
 
 /// As [`counterexample_within`]. Returns also the numbers of the search.
 pub fn search_within<M: Checked>(model: &M, limits: &SearchLimits) -> Outcome {
+    search_any(&*erase(model), limits)
+}
+
+fn search_any(model: &dyn AnyModel, limits: &SearchLimits) -> Outcome {
     let began = Instant::now();
     let mut search = Search::new(model);
     let violation = search.run(limits);
@@ -52,8 +61,8 @@ pub fn search_within<M: Checked>(model: &M, limits: &SearchLimits) -> Outcome {
     }
 }
 
-struct Search<'a, M: Checked> {
-    model: &'a M,
+struct Search<'a> {
+    model: &'a dyn AnyModel,
     seen: Fingerprints,
     /// One row for each state, in the order in which they were found.
     origins: Vec<Origin>,
@@ -61,8 +70,8 @@ struct Search<'a, M: Checked> {
     depth: usize,
 }
 
-impl<'a, M: Checked> Search<'a, M> {
-    fn new(model: &'a M) -> Self {
+impl<'a> Search<'a> {
+    fn new(model: &'a dyn AnyModel) -> Self {
         Search { model, seen: Fingerprints::new(), origins: Vec::new(), generated: 0, depth: 0 }
     }
 
@@ -85,33 +94,30 @@ impl<'a, M: Checked> Search<'a, M> {
         None
     }
 
-    fn first_violated(&self, level: &[(u32, M::State)]) -> Option<(u32, &'static str)> {
-        level.iter().find_map(|(row, state)| violated(self.model, state).map(|name| (*row, name)))
+    fn first_violated(&self, level: &[(u32, AnyState)]) -> Option<(u32, &'static str)> {
+        level.iter().find_map(|(row, state)| self.model.violated(state).map(|name| (*row, name)))
     }
 
-    fn next_level(&mut self, level: &[(u32, M::State)]) -> Vec<(u32, M::State)> {
+    fn next_level(&mut self, level: &[(u32, AnyState)]) -> Vec<(u32, AnyState)> {
         let mut next = Vec::new();
-        let mut actions = Vec::new();
+        let model = self.model;
         for (parent, state) in level {
-            self.model.actions(state, &mut actions);
-            for (index, action) in actions.drain(..).enumerate() {
-                let Some(after) = self.model.next_state(state, action) else { continue };
+            model.for_each_successor(state, &mut |index, after| {
                 self.generated += 1;
                 let action = u16::try_from(index).expect("fewer than 65536 actions in a state");
-                if self.model.within_boundary(&after)
+                if model.within_boundary(&after)
                     && let Some(row) = self.add(&after, Origin { parent: *parent, action })
                 {
                     next.push((row, after));
                 }
-            }
+            });
         }
         next
     }
 
     /// The new row of `state`, or `None` if the state is known.
-    fn add(&mut self, state: &M::State, origin: Origin) -> Option<u32> {
-        let fingerprint = BuildHasherDefault::<DefaultHasher>::default().hash_one(state);
-        if !self.seen.insert(fingerprint) {
+    fn add(&mut self, state: &AnyState, origin: Origin) -> Option<u32> {
+        if !self.seen.insert(state.fingerprint()) {
             return None;
         }
         self.origins.push(origin);
@@ -122,7 +128,7 @@ impl<'a, M: Checked> Search<'a, M> {
     /// there.
     fn counterexample_to(
         &self,
-        starts: &[M::State],
+        starts: &[AnyState],
         row: u32,
         property: &'static str,
     ) -> Counterexample {
@@ -137,11 +143,9 @@ impl<'a, M: Checked> Search<'a, M> {
         let mut state = start.clone();
         let mut path = Vec::with_capacity(numbers.len());
         for number in numbers {
-            let mut actions = Vec::new();
-            self.model.actions(&state, &mut actions);
-            let action = actions.swap_remove(number as usize);
-            path.push(action.clone());
-            state = self.model.next_state(&state, action).expect("a step that was taken before");
+            let action = self.model.actions(&state).swap_remove(number as usize);
+            state = self.model.next_state(&state, &action).expect("a step that was taken before");
+            path.push(action);
         }
         Counterexample::of(self.model, start, &path, property, self.origins.len())
     }

@@ -31,7 +31,7 @@ use super::backend::Backend;
 use super::call::{Call, Context, Origin};
 use super::connection_limits::ConnectionLimits;
 use super::frame::{Frame, FrameError, FrameReader};
-use super::handler::{Pending, Prepare};
+use super::handler::{Pending, prepare};
 use super::login;
 use super::request::{self, ClientRequest, RequestError};
 use super::socket::{Socket, next_turn};
@@ -147,7 +147,7 @@ impl<R: AsyncRead + Unpin> Requests<R> {
                 request.client_id(&bytes, self.context.is_audited() || self.context.is_observed());
             let call = Call::new(Rc::clone(&self.context), request.header, client_id, memory);
             call.observe_request(request.body(&bytes));
-            let asked = throttle.timed(|| request.decode(&mut bytes, Prepare(call)))?;
+            let asked = throttle.timed(|| prepare(&request, &mut bytes, call))?;
             drop(bytes);
             let room = self.frames.wait_for(room(&self.context, asked.answer_bytes)).await?;
             let permit = match room {

@@ -4,15 +4,18 @@ use std::future::Future;
 use std::pin::Pin;
 use std::time::Instant;
 
+use bytes::Bytes;
 use kraft_base::limits::budget::Taken;
 use kraft_base::limits::memory::RequestMemory;
 use kraft_base::limits::{BUDGET_SMALL, FREE_ANSWER};
+use proto_kafka::error::ProtoError;
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::answer::{Answer, AnswerError, AnswerFrame, Held, encode};
 use super::api::{Api, Reply};
-use super::apis::Visitor;
+use super::apis::{self, Visitor};
 use super::call::Call;
+use super::request::{ClientRequest, RequestError};
 
 /// A response in progress, and its place among those of its connection.
 pub(crate) type Pending = Pin<Box<dyn Future<Output = (Answer, OwnedSemaphorePermit)>>>;
@@ -26,8 +29,41 @@ pub(crate) struct Asked {
     pub answer: Box<dyn FnOnce(Option<Taken>, OwnedSemaphorePermit) -> Pending>,
 }
 
+/// The compiled code of some APIs, from the body of a request to its response.
+#[derive(Clone, Copy)]
+pub struct Handlers(fn(i16, i16, &mut Bytes, Call) -> Result<Asked, ProtoError>);
+
+impl Handlers {
+    /// The crate that calls this function compiles the APIs that clients seldom use.
+    #[inline]
+    pub fn of_rare_apis() -> Handlers {
+        Handlers(prepare_among::<false>)
+    }
+}
+
+fn prepare_among<const FREQUENT: bool>(
+    key: i16,
+    version: i16,
+    body: &mut Bytes,
+    call: Call,
+) -> Result<Asked, ProtoError> {
+    apis::decode_among::<FREQUENT, _>(key, version, body, Prepare(call))
+}
+
+/// Decodes the request in `frame`, and prepares its response.
+pub(crate) fn prepare(
+    request: &ClientRequest,
+    frame: &mut Bytes,
+    call: Call,
+) -> Result<Asked, RequestError> {
+    request.decode_by(frame, |key, version, body| match apis::is_frequent(key) {
+        true => prepare_among::<true>(key, version, body, call),
+        false => (call.context.rare_handlers().0)(key, version, body, call),
+    })
+}
+
 /// Prepares a request of any API.
-pub(crate) struct Prepare(pub Call);
+struct Prepare(Call);
 
 impl Visitor for Prepare {
     type Output = Asked;

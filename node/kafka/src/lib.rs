@@ -54,6 +54,7 @@ pub use connections::Connections;
 pub use encryption::{Encryption, OpeningError, PeerStream};
 pub use frame::FrameError;
 pub use generate::Values;
+pub use handler::Handlers;
 pub use listener::Listener;
 pub use recently_fenced::RecentlyFenced;
 pub use request::{ClientRequest, RequestError, decode_request};

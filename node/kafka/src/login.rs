@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use super::answer::AnswerError;
 use super::api::Api;
 use super::call::{Call, Context, Origin};
-use super::handler::Prepare;
+use super::handler::prepare;
 use super::request::{ClientRequest, RequestError};
 
 /// Why a connection ended before its client had logged in.
@@ -120,7 +120,7 @@ async fn answer_request(context: &Rc<Context>, mut message: Bytes) -> Result<Byt
     let client_id = request.client_id(&message, false);
     let memory = context.memory.request();
     let call = Call::new(Rc::clone(context), request.header, client_id, memory);
-    let asked = request.decode(&mut message, Prepare(call))?;
+    let asked = prepare(&request, &mut message, call)?;
     let slots = Arc::new(Semaphore::new(1));
     // The semaphore is never closed.
     let Ok(slot) = slots.acquire_owned().await else { return Err(LoginEnd::Closed) };

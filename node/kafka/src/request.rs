@@ -154,9 +154,18 @@ impl ClientRequest {
         frame: &mut Bytes,
         visitor: V,
     ) -> Result<V::Output, RequestError> {
+        self.decode_by(frame, |key, version, body| apis::decode(key, version, body, visitor))
+    }
+
+    /// Gives `decode` the API key, the version and the body, and checks that it has read all of the body.
+    pub(crate) fn decode_by<T>(
+        &self,
+        frame: &mut Bytes,
+        decode: impl FnOnce(i16, i16, &mut Bytes) -> Result<T, ProtoError>,
+    ) -> Result<T, RequestError> {
         let (api, version) = (self.api.schema.name, self.header.version);
         frame.advance(self.body);
-        let decoded = apis::decode(self.api.key, version, frame, visitor)
+        let decoded = decode(self.api.key, version, frame)
             .map_err(|source| RequestError::Decode { api, version, source })?;
         // The walk limits the memory only if the codec has decoded the same bytes.
         match frame.len() == self.rest {
@@ -177,6 +186,8 @@ pub(crate) fn client_id(frame: &[u8]) -> &[u8] {
 
 /// Checks and decodes the request in `frame` (without its length), without a response, also in the
 /// versions of `legacy.clients.enable`. For tests and fuzzing.
+// With `inline`, only its callers compile all decoders a second time.
+#[inline]
 pub fn decode_request(frame: &mut Bytes) -> Result<ClientRequest, RequestError> {
     struct Ignore;
     impl Visitor for Ignore {

@@ -12,7 +12,7 @@ const LAYERS: &[&[&str]] = &[
     &["kraft-config", "kraft-schemas"],
     &["kraft-isolation", "kraft-formats"],
     &["kraft-peer", "kraft-protocol", "kraft-registry"],
-    &["kraft-controller", "kraft-fuzz"],
+    &["kraft-controller", "kraft-rare-apis", "kraft-fuzz"],
     &["kraft-broker", "kraft-admin"],
     &["kraft-node", "kraft-local", "kraft-verdict"],
     &[
@@ -30,7 +30,7 @@ const LAYERS: &[&[&str]] = &[
 /// Crates that only some of those above them may use.
 const USERS: &[(&str, &[&str])] = &[
     ("kraft-check", &["kraft-commands", "kraft-durability", "kraft-simulation"]),
-    ("kraft-protocol", &["kraft-node", "kraft-fuzz"]),
+    ("kraft-protocol", &["kraft-node", "kraft-rare-apis", "kraft-fuzz"]),
     ("kraft-broker", &["kraft-node"]),
     ("kraft-registry", &["kraft-node", "kraft-fuzz"]),
     ("kraft-shell", &["kraft-docker", "kraft-fuzz"]),

@@ -11,6 +11,7 @@ mod subscription;
 
 use std::time::{Duration, Instant};
 
+use futures_util::future::LocalBoxFuture;
 use kraft_client::Offsets;
 
 pub use printer::{Format, Origin, Printer, Stop};
@@ -24,17 +25,22 @@ pub struct Until {
 }
 
 /// Prints records. However that ends, it then commits and leaves its group, unless another signal comes.
-pub async fn consume(
+///
+/// The future is boxed so that the loop over the records is compiled here, and not in the less optimised caller.
+pub fn consume<'a>(
     mut subscription: Subscription,
-    printer: &mut Printer<'_>,
-    until: &Until,
-) -> Result<(), Stop> {
-    let printed = print_all(&mut subscription, printer, until).await;
-    let closed = printer.signals.unless(subscription.close()).await.map_err(Stop::Impatience)?;
-    match (printed, closed) {
-        (Ok(()) | Err(Stop::Idle | Stop::Signal(_)), Err(error)) => Err(error.into()),
-        (printed, _) => printed,
-    }
+    printer: &'a mut Printer<'_>,
+    until: &'a Until,
+) -> LocalBoxFuture<'a, Result<(), Stop>> {
+    Box::pin(async move {
+        let printed = print_all(&mut subscription, printer, until).await;
+        let closed =
+            printer.signals.unless(subscription.close()).await.map_err(Stop::Impatience)?;
+        match (printed, closed) {
+            (Ok(()) | Err(Stop::Idle | Stop::Signal(_)), Err(error)) => Err(error.into()),
+            (printed, _) => printed,
+        }
+    })
 }
 
 async fn print_all(

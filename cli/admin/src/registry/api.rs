@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::http::Registry;
-use crate::percent::encode;
 use kraft_output::Failure;
+use kraft_text::percent::encode;
 
 /// With those of its references. Real schemas have some tens.
 const REFERENCES: usize = 500;

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::api::{Compatibility, Entry, cannot_register, path_of, unknown};
 use super::http::Registry;
-use crate::percent::encode;
+use kraft_text::percent::encode;
 
 #[derive(Deserialize)]
 struct Verdict {

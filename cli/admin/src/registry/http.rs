@@ -10,9 +10,9 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::http::{Server, basic};
-use crate::percent;
 use crate::protection::{self, Action, Sighting};
 use kraft_output::{Failure, notice, visible};
+use kraft_text::percent;
 
 const USER_KEYS: [&str; 2] = ["schema.registry.basic.auth.user.info", "basic.auth.user.info"];
 /// With these statuses a server has done nothing, and asks for the same request later.

@@ -78,6 +78,21 @@ pub fn produce<'a>(
     })
 }
 
+/// Sends the same value `count` times, for a benchmark. The future is boxed for the same reason as that of [`produce`].
+pub fn send_copies<'a>(
+    producer: &'a Producer,
+    timestamp_ms: i64,
+    value: &'a [u8],
+    count: u64,
+) -> LocalBoxFuture<'a, Result<(), ClientError>> {
+    Box::pin(async move {
+        for _ in 0..count {
+            producer.send(timestamp_ms, None, Some(value)).await?;
+        }
+        Ok(())
+    })
+}
+
 async fn write_all(
     topic: &str,
     source: Source,

@@ -2,6 +2,7 @@
 
 use std::time::Instant;
 
+use kraft_admin::writing::send_copies;
 use kraft_client::{Producer, ProducerConfig};
 use kraft_formats::moment::now_ms;
 use kraft_local::target::Target;
@@ -73,14 +74,11 @@ pub(super) async fn measure(args: &ProduceArgs) -> Result<Measured, Failure> {
     };
     let mut progress = Progress::counting("producing", Some(args.records));
     let began = Instant::now();
-    let mut timestamp_ms = now_ms() as i64;
-    for record in 0..args.records {
-        if record % STRIDE == 0 {
-            timestamp_ms = now_ms() as i64;
-            collect(&mut latencies);
-            progress.set(record);
-        }
-        producer.send(timestamp_ms, None, Some(&value)).await.doing(failed)?;
+    for sent in (0..args.records).step_by(STRIDE as usize) {
+        collect(&mut latencies);
+        progress.set(sent);
+        let count = STRIDE.min(args.records - sent);
+        send_copies(&producer, now_ms() as i64, &value, count).await.doing(failed)?;
     }
     let records = producer.close().await.doing(failed)?;
     let seconds = began.elapsed().as_secs_f64();

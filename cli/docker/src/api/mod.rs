@@ -24,7 +24,7 @@ use std::io::ErrorKind;
 use std::rc::Rc;
 
 use hyper::header::HeaderValue;
-use kraft_admin::percent::decode;
+use kraft_text::percent::decode;
 use serde_json::json;
 
 use crate::engine::Engine;

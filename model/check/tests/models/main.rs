@@ -1,6 +1,6 @@
 //! The models hold, with as many states as model/check/results/proof.md says.
 //!
-//! One small model of each family is explored here. `.ci/run` explores the whole quick tier with `kraft check`, and looks
+//! One small model of each family is explored here. `.ci/run models.gate` explores the whole quick tier with `kraft check`, and looks
 //! for the known bugs. With `KRAFT_TEST_ALL_MODELS` in the environment, all of the quick tier are explored here too.
 mod counterexamples;
 mod documented;

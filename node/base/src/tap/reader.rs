@@ -43,6 +43,8 @@ impl TapReader {
     ///
     /// # Errors
     /// If the file cannot be read.
+    // With `inline`, the decoder of all events is compiled in the commands that read a tap, which are not optimised.
+    #[inline]
     pub fn read(&mut self) -> io::Result<Vec<Entry>> {
         self.is_at_end = (&self.file).take(CHUNK).read_to_end(&mut self.rest)? < CHUNK as usize;
         let whole = self.rest.iter().rposition(|byte| *byte == 0).map_or(0, |last| last + 1);

@@ -153,15 +153,17 @@ macro_rules! serve {
         /// Every API that is served.
         pub static TABLE: &[Row] = &[$(Row::of::<$request>()),*];
 
-        /// Decodes a body of a served API and version, whose shape has been checked.
-        pub fn decode<V: Visitor>(
+        /// Decodes only the frequent APIs, or only the rare ones. The compiler makes no code for the others.
+        pub(crate) fn decode_among<const FREQUENT: bool, V: Visitor>(
             key: i16,
             version: i16,
             body: &mut Bytes,
             visitor: V,
         ) -> Result<V::Output, ProtoError> {
             match key {
-                $($request::KEY => Ok(visitor.visit($request::decode(body, version)?)),)*
+                $($request::KEY if const { is_frequent($request::KEY) == FREQUENT } => {
+                    Ok(visitor.visit($request::decode(body, version)?))
+                })*
                 _ => Err(ProtoError::UnknownApiKey),
             }
         }
@@ -249,6 +251,42 @@ serve! {
     DescribeShareGroupOffsetsRequest [groups.error_code, groups.topics.partitions.error_code],
     AlterShareGroupOffsetsRequest [error_code, responses.partitions.error_code],
     DeleteShareGroupOffsetsRequest [error_code, responses.error_code],
+}
+
+/// Whether producers and consumers send this API all the time. Only such APIs are optimised: see `kraft-rare-apis`.
+pub(crate) const fn is_frequent(key: i16) -> bool {
+    matches!(
+        key,
+        ProduceRequest::KEY
+            | FetchRequest::KEY
+            | ListOffsetsRequest::KEY
+            | MetadataRequest::KEY
+            | OffsetCommitRequest::KEY
+            | OffsetFetchRequest::KEY
+            | JoinGroupRequest::KEY
+            | HeartbeatRequest::KEY
+            | SyncGroupRequest::KEY
+            | AddPartitionsToTxnRequest::KEY
+            | AddOffsetsToTxnRequest::KEY
+            | EndTxnRequest::KEY
+            | TxnOffsetCommitRequest::KEY
+            | ConsumerGroupHeartbeatRequest::KEY
+            | ShareFetchRequest::KEY
+            | ShareAcknowledgeRequest::KEY
+    )
+}
+
+/// Decodes a body of a served API and version, whose shape has been checked.
+pub fn decode<V: Visitor>(
+    key: i16,
+    version: i16,
+    body: &mut Bytes,
+    visitor: V,
+) -> Result<V::Output, ProtoError> {
+    match is_frequent(key) {
+        true => decode_among::<true, V>(key, version, body, visitor),
+        false => decode_among::<false, V>(key, version, body, visitor),
+    }
 }
 
 pub(crate) fn find(key: i16) -> Option<&'static Row> {

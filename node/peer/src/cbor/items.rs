@@ -181,6 +181,7 @@ impl<'a> Deserializer<'a> for &mut Items<'a> {
         visitor.visit_newtype_struct(self)
     }
 
+    #[inline(never)]
     fn deserialize_seq<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, Error> {
         let mut contents = self.array(&visitor)?;
         let value = visitor.visit_seq(&mut contents)?;
@@ -206,6 +207,7 @@ impl<'a> Deserializer<'a> for &mut Items<'a> {
         contents.end().map(|()| value)
     }
 
+    #[inline(never)]
     fn deserialize_struct<V: Visitor<'a>>(
         self,
         _: &'static str,
@@ -331,6 +333,7 @@ impl<'a> VariantAccess<'a> for Variant<'_, 'a> {
         self.content()?.deserialize_seq(visitor)
     }
 
+    #[inline(never)]
     fn struct_variant<V: Visitor<'a>>(
         self,
         _: &'static [&'static str],

@@ -12,7 +12,7 @@ use kraft_platform::stand_in::{canonicalize, is_in_reach, locate};
 use kraft_schemas::{Format, Link, Need};
 
 use super::texts::{Texts, ending, files_below, located, shown, wrong};
-use crate::percent::decode;
+use kraft_text::percent::decode;
 
 /// Outside a repository, the search ends so many directories above the importer's.
 const LEVELS_WITHOUT_REPOSITORY: usize = 2;
