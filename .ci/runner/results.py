@@ -51,7 +51,7 @@ def read() -> dict[str, Result]:
     lines = page.read_text().splitlines() if page.exists() else []
     # A row that is overlooked could be a failure, so each line of the table must be understood.
     start = next((index + 2 for index, line in enumerate(lines) if line.startswith("| check |")), 0)
-    names, results = set[str](), {}
+    names, results = set[str](), dict[str, Result]()
     for line in filter(str.strip, lines[start:]):
         cells = [cell.strip() for cell in line.strip().strip("|").split("|")]
         written = {tier: CELL.fullmatch(cell) for tier, cell in zip(Tier, cells[1:]) if cell not in ("", NO_SIZE)}

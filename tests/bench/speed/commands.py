@@ -4,7 +4,7 @@ import json
 import os
 import subprocess
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -20,7 +20,7 @@ NOTHING = Path(os.devnull)
 UNFINISHED = 3
 
 
-def processor_s(command: list[object], stdin: Path = NOTHING, stdout: Path = NOTHING, exit_code: int = 0) -> float:
+def processor_s(command: Sequence[object], stdin: Path = NOTHING, stdout: Path = NOTHING, exit_code: int = 0) -> float:
     with stdin.open("rb") as source, stdout.open("wb") as sink, tempfile.TemporaryFile() as errors:
         process = subprocess.Popen([*map(str, command)], stdin=source, stdout=sink, stderr=errors)
         _, status, usage = os.wait4(process.pid, 0)
