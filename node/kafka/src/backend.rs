@@ -31,7 +31,6 @@ use kraft_model::{
 use kraft_storage::VoterEndpoint;
 
 use super::access::Authorizer;
-use super::handler::Handlers;
 use super::request_metrics::RequestMetrics;
 use crate::quota::Usage;
 
@@ -39,11 +38,6 @@ use crate::quota::Usage;
 /// Handlers run on the thread of their connection, so the futures need not be `Send`.
 pub trait Backend: Authorizer {
     fn config(&self) -> &NodeConfig;
-
-    /// The code of the APIs that clients seldom use. By default, the crate of the backend compiles it.
-    fn rare_handlers(&self) -> Handlers {
-        Handlers::of_rare_apis()
-    }
 
     /// Resolves when this broker can serve clients: it is unfenced in its own metadata. Before
     /// that, its metadata may lack brokers and topics, and clients would believe it.

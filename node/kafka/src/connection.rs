@@ -31,7 +31,7 @@ use super::backend::Backend;
 use super::call::{Call, Context, Origin};
 use super::connection_limits::ConnectionLimits;
 use super::frame::{Frame, FrameError, FrameReader};
-use super::handler::{Pending, prepare};
+use super::handler::{Handlers, Pending};
 use super::login;
 use super::request::{self, ClientRequest, RequestError};
 use super::socket::{Socket, next_turn};
@@ -64,7 +64,8 @@ pub async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     limits: ConnectionLimits,
 ) -> Result<(), ConnectionError> {
     let socket = Socket::new(stream, |_, _, _| Poll::Ready(Ok(None)), false);
-    serve_socket(&socket, first_bytes, origin, backend, limits).await
+    serve_socket(&socket, first_bytes, origin, backend, limits, Handlers::compiled_by_caller())
+        .await
 }
 
 pub(crate) async fn serve_socket<S: AsyncRead + AsyncWrite + Unpin>(
@@ -73,6 +74,7 @@ pub(crate) async fn serve_socket<S: AsyncRead + AsyncWrite + Unpin>(
     origin: Origin,
     backend: Rc<dyn Backend>,
     limits: ConnectionLimits,
+    handlers: Handlers,
 ) -> Result<(), ConnectionError> {
     let (pending, queue) = mpsc::channel(limits::REQUESTS_IN_FLIGHT);
     let memory = limits.memory.of_connection();
@@ -82,6 +84,7 @@ pub(crate) async fn serve_socket<S: AsyncRead + AsyncWrite + Unpin>(
     let mut requests = Requests {
         frames: FrameReader::new(socket, first_bytes, limits, memory, Rc::clone(&context.waits)),
         context,
+        handlers,
         slots: Arc::new(Semaphore::new(limits::REQUESTS_IN_FLIGHT)),
         pending,
         takes_turns: socket.is_encrypted,
@@ -106,6 +109,7 @@ pub(crate) async fn serve_socket<S: AsyncRead + AsyncWrite + Unpin>(
 struct Requests<R> {
     frames: FrameReader<R>,
     context: Rc<Context>,
+    handlers: Handlers,
     slots: Arc<Semaphore>,
     pending: mpsc::Sender<Pending>,
     takes_turns: bool,
@@ -147,7 +151,7 @@ impl<R: AsyncRead + Unpin> Requests<R> {
                 request.client_id(&bytes, self.context.is_audited() || self.context.is_observed());
             let call = Call::new(Rc::clone(&self.context), request.header, client_id, memory);
             call.observe_request(request.body(&bytes));
-            let asked = throttle.timed(|| prepare(&request, &mut bytes, call))?;
+            let asked = throttle.timed(|| self.handlers.prepare(&request, &mut bytes, call))?;
             drop(bytes);
             let room = self.frames.wait_for(room(&self.context, asked.answer_bytes)).await?;
             let permit = match room {

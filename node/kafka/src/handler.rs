@@ -29,15 +29,30 @@ pub(crate) struct Asked {
     pub answer: Box<dyn FnOnce(Option<Taken>, OwnedSemaphorePermit) -> Pending>,
 }
 
-/// The compiled code of some APIs, from the body of a request to its response.
+/// The compiled code of all APIs, from the body of a request to its response.
 #[derive(Clone, Copy)]
-pub struct Handlers(fn(i16, i16, &mut Bytes, Call) -> Result<Asked, ProtoError>);
+pub struct Handlers {
+    rare: fn(i16, i16, &mut Bytes, Call) -> Result<Asked, ProtoError>,
+}
 
 impl Handlers {
-    /// The crate that calls this function compiles the APIs that clients seldom use.
+    /// The crate that calls this function compiles the APIs that clients seldom use. This crate has compiled the others.
     #[inline]
-    pub fn of_rare_apis() -> Handlers {
-        Handlers(prepare_among::<false>)
+    pub fn compiled_by_caller() -> Handlers {
+        Handlers { rare: prepare_among::<false> }
+    }
+
+    /// Decodes the request in `frame`, and prepares its response.
+    pub(crate) fn prepare(
+        self,
+        request: &ClientRequest,
+        frame: &mut Bytes,
+        call: Call,
+    ) -> Result<Asked, RequestError> {
+        request.decode_by(frame, |key, version, body| match apis::is_frequent(key) {
+            true => prepare_among::<true>(key, version, body, call),
+            false => (self.rare)(key, version, body, call),
+        })
     }
 }
 
@@ -48,18 +63,6 @@ fn prepare_among<const FREQUENT: bool>(
     call: Call,
 ) -> Result<Asked, ProtoError> {
     apis::decode_among::<FREQUENT, _>(key, version, body, Prepare(call))
-}
-
-/// Decodes the request in `frame`, and prepares its response.
-pub(crate) fn prepare(
-    request: &ClientRequest,
-    frame: &mut Bytes,
-    call: Call,
-) -> Result<Asked, RequestError> {
-    request.decode_by(frame, |key, version, body| match apis::is_frequent(key) {
-        true => prepare_among::<true>(key, version, body, call),
-        false => (call.context.rare_handlers().0)(key, version, body, call),
-    })
 }
 
 /// Prepares a request of any API.

@@ -27,6 +27,7 @@ use super::connection::{ConnectionError, serve_socket};
 use super::connection_limits::ConnectionLimits;
 use super::connections::{ConnectionSlot, Connections};
 use super::encryption::{Encryption, Opened, OpeningError, PeerStream};
+use super::handler::Handlers;
 use super::login::log_in;
 use super::socket::{self, Part};
 
@@ -55,6 +56,14 @@ impl<P: Fn(PeerStream, SocketAddr) + 'static> Listener<P> {
     /// # Errors
     /// If the socket cannot listen. An error on a connection closes only that connection.
     pub async fn run(self, socket: impl Into<Socket>) -> io::Result<()> {
+        self.run_with(socket, Handlers::compiled_by_caller()).await
+    }
+
+    /// As [`Listener::run`], with handlers that another crate has compiled.
+    ///
+    /// # Errors
+    /// If the socket cannot listen.
+    pub async fn run_with(self, socket: impl Into<Socket>, handlers: Handlers) -> io::Result<()> {
         let socket = socket.into().listen()?;
         let listener = Rc::new(self);
         let name: Rc<str> = listener.name.as_str().into();
@@ -74,7 +83,7 @@ impl<P: Fn(PeerStream, SocketAddr) + 'static> Listener<P> {
             let id = place.id;
             let (greeting, name) = (listener.clone(), name.clone());
             let task = clients.spawn_local(async move {
-                greeting.greet(stream, address, place, name, answers_by).await;
+                greeting.greet(stream, address, place, name, answers_by, handlers).await;
             });
             listener.connections.runs(id, task);
         }
@@ -88,6 +97,7 @@ impl<P: Fn(PeerStream, SocketAddr) + 'static> Listener<P> {
         place: ConnectionSlot,
         name: Rc<str>,
         answers_by: Instant,
+        handlers: Handlers,
     ) {
         if let Err(error) = stream.set_nodelay() {
             tracing::debug!(listener = %name, %address, %error, "the connection is already closed");
@@ -150,7 +160,7 @@ impl<P: Fn(PeerStream, SocketAddr) + 'static> Listener<P> {
             }
             Some(_) => {
                 let context = Context::new(backend.clone(), origin, limits.memory.of_connection());
-                match log_in(&mut stream, &mut received, &Rc::new(context)).await {
+                match log_in(&mut stream, &mut received, &Rc::new(context), handlers).await {
                     Ok(origin) => origin,
                     Err(error) => {
                         tracing::debug!(listener = %name, %address, %error, "no login");
@@ -167,7 +177,8 @@ impl<P: Fn(PeerStream, SocketAddr) + 'static> Listener<P> {
             limits.memory = memory;
         }
         let socket = socket::Socket::new(stream, by_kernel, self.encryption.server.is_some());
-        if let Err(error) = serve_socket(&socket, received, origin, backend, limits).await {
+        if let Err(error) = serve_socket(&socket, received, origin, backend, limits, handlers).await
+        {
             log_end(&name, address, &error);
         }
     }

@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use super::answer::AnswerError;
 use super::api::Api;
 use super::call::{Call, Context, Origin};
-use super::handler::prepare;
+use super::handler::Handlers;
 use super::request::{ClientRequest, RequestError};
 
 /// Why a connection ended before its client had logged in.
@@ -53,8 +53,9 @@ pub(crate) async fn log_in<S: AsyncRead + AsyncWrite + Unpin>(
     stream: &mut S,
     received: &mut BytesMut,
     context: &Rc<Context>,
+    handlers: Handlers,
 ) -> Result<Origin, LoginEnd> {
-    let logged_in = exchange(stream, received, context).await;
+    let logged_in = exchange(stream, received, context, handlers).await;
     match &logged_in {
         Ok(()) | Err(LoginEnd::Stream(_) | LoginEnd::Closed | LoginEnd::Slow) => {}
         Err(cause) => context.session().refuse(cause).await,
@@ -67,13 +68,14 @@ async fn exchange<S: AsyncRead + AsyncWrite + Unpin>(
     stream: &mut S,
     received: &mut BytesMut,
     context: &Rc<Context>,
+    handlers: Handlers,
 ) -> Result<(), LoginEnd> {
     let login = async {
         while context.session().stage() != Stage::LoggedIn {
             let message = read(stream, received).await?;
             let answer = match context.session().stage() {
                 Stage::LoggingIn { is_bare: true } => answer_bare(context, &message).await?,
-                _ => answer_request(context, message).await?,
+                _ => answer_request(context, message, handlers).await?,
             };
             stream.write_all(&answer).await?;
             stream.flush().await?;
@@ -114,13 +116,17 @@ async fn answer_bare(context: &Rc<Context>, message: &[u8]) -> Result<Bytes, Log
     Ok([&length.to_be_bytes()[..], &answer].concat().into())
 }
 
-async fn answer_request(context: &Rc<Context>, mut message: Bytes) -> Result<Bytes, LoginEnd> {
+async fn answer_request(
+    context: &Rc<Context>,
+    mut message: Bytes,
+    handlers: Handlers,
+) -> Result<Bytes, LoginEnd> {
     context.receive(input(&message).ok_or(LoginEnd::NoHeader)?)?;
     let request = ClientRequest::read(&message)?;
     let client_id = request.client_id(&message, false);
     let memory = context.memory.request();
     let call = Call::new(Rc::clone(context), request.header, client_id, memory);
-    let asked = prepare(&request, &mut message, call)?;
+    let asked = handlers.prepare(&request, &mut message, call)?;
     let slots = Arc::new(Semaphore::new(1));
     // The semaphore is never closed.
     let Ok(slot) = slots.acquire_owned().await else { return Err(LoginEnd::Closed) };

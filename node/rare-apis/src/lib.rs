@@ -5,8 +5,8 @@
 
 use kraft_protocol::Handlers;
 
-/// What a broker returns from `Backend::rare_handlers`.
+/// The handlers for `Listener::run_with`.
 #[inline(never)]
 pub fn handlers() -> Handlers {
-    Handlers::of_rare_apis()
+    Handlers::compiled_by_caller()
 }

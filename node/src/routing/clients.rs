@@ -33,9 +33,7 @@ use kraft_model::{
     BrokerEpoch, ClusterId, ErrorCode, LeaderEpoch, Offset, TopicPartition, transaction,
 };
 use kraft_protocol::quota::Usage;
-use kraft_protocol::{
-    Authorizer, Backend, Handlers, Operation, RecentlyFenced, RequestMetrics, Resource,
-};
+use kraft_protocol::{Authorizer, Backend, Operation, RecentlyFenced, RequestMetrics, Resource};
 use kraft_storage::{VoterEndpoint, file_system_size};
 use tokio::sync::{Mutex, mpsc, watch};
 use tokio::time::timeout_at;
@@ -95,10 +93,6 @@ impl Authorizer for BrokerBackend {
 impl Backend for BrokerBackend {
     fn config(&self) -> &NodeConfig {
         &self.config
-    }
-
-    fn rare_handlers(&self) -> Handlers {
-        kraft_rare_apis::handlers()
     }
 
     fn serve_http(&self, connection: Opened, logins: Option<Logins>) {

@@ -131,7 +131,7 @@ pub(super) async fn serve(
         connections,
         limits,
     };
-    if let Err(error) = listener.run(bound.socket).await {
+    if let Err(error) = listener.run_with(bound.socket, kraft_rare_apis::handlers()).await {
         tracing::error!(listener = %bound.endpoint.listener, %error, "the listener has ended");
     }
 }

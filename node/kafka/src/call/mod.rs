@@ -54,7 +54,6 @@ use super::access::{self, Asking, Auditor, Granted, Operation, Resource, WholeCl
 use super::backend::Backend;
 use super::batches::KnownRules;
 use super::fetch_session::FetchSession;
-use super::handler::Handlers;
 use super::request_metrics::RequestMetrics;
 use super::round_trip::RoundTrip;
 use crate::quota::Throttle;
@@ -103,10 +102,6 @@ pub struct Context {
 impl Context {
     pub fn metrics(&self) -> Option<&RequestMetrics> {
         self.backend.request_metrics()
-    }
-
-    pub fn rare_handlers(&self) -> Handlers {
-        self.backend.rare_handlers()
     }
 
     pub fn new(backend: Rc<dyn Backend>, origin: Origin, memory: Memory) -> Context {

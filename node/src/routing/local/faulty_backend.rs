@@ -183,7 +183,6 @@ impl Backend for FaultyBackend {
         fn serve_http(connection: Opened, logins: Option<Logins>) -> ();
         fn audit() -> &Audit;
         fn now_ms() -> i64;
-        fn rare_handlers() -> kraft_protocol::Handlers;
         fn cluster_id() -> ClusterId;
         fn cluster_name() -> String;
         fn controller(request: Request, timeout: Duration) -> LocalBoxFuture<'_, Response>;
