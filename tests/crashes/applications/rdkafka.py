@@ -74,7 +74,8 @@ def patiently(call, *arguments):
         try:
             return call(*arguments, 5)
         except KafkaException as error:
-            if not error.args[0].retriable():
+            # librdkafka calls a conflict with an unfinished commit retriable, but nobody would finish that commit here.
+            if not error.args[0].retriable() or error.args[0].code() == KafkaError._CONFLICT:
                 raise
             log("again:", error)
 
