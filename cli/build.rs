@@ -63,6 +63,32 @@ fn add_if_it_works(argument: &str, out: &Path) -> bool {
     works
 }
 
+/// A node runs almost nothing of these crates.
+const CRATES_OF_COMMANDS: [&str; 15] = [
+    "jsonschema*",
+    "kraft_admin",
+    "kraft_check",
+    "kraft_commands",
+    "kraft_crash",
+    "kraft_docker",
+    "kraft_durability",
+    "kraft_local",
+    "kraft_page",
+    "kraft_schemas",
+    "kraft_shell",
+    "kraft_tools",
+    "kraft_verdict",
+    "prost*",
+    "referencing",
+];
+
+/// The linker folds equal functions only within a section. Without this one, a node's functions would be replaced by their
+/// copies all over the commands, and the node would map a tenth more memory.
+fn script_that_sets_commands_apart() -> String {
+    let inputs = CRATES_OF_COMMANDS.map(|name| format!("*/lib{name}-*.rlib:*(.text .text.*)"));
+    format!("SECTIONS {{ .text.commands : {{ {} }} }} INSERT AFTER .text;\n", inputs.join(" "))
+}
+
 /// A release for this host, on Linux, becomes a fifth smaller. `cargo install --git` reads no `.cargo/config.toml`, and
 /// not every linker and C library has these options, so each one is tried.
 fn shrink() -> Option<()> {
@@ -80,6 +106,9 @@ fn shrink() -> Option<()> {
     }
     // Crates have their own copies of generic functions.
     add_if_it_works("-Wl,--icf=all", &out);
+    let script = out.join("commands-apart.ld");
+    fs::write(&script, script_that_sets_commands_apart()).ok()?;
+    add_if_it_works(&format!("-Wl,-T,{}", script.display()), &out);
     add_if_it_works("-Wl,-z,pack-relative-relocs", &out);
     Some(())
 }

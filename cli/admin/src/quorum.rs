@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use kraft_base::quorum_view::{QuorumView, VoterView};
+use kraft_model::collect::CollectByInsert;
 use kraft_model::raft::VoterChange;
 use kraft_model::{NodeId, ReplicaKey};
 use kraft_peer::{
@@ -121,7 +122,10 @@ pub async fn views(
 ) -> BTreeMap<i32, QuorumView> {
     let asked = addresses.iter().map(|at| tokio::time::timeout(timeout, describe(at, access)));
     let answers = join_all(asked).await.into_iter();
-    answers.filter_map(|answer| answer.ok()?.ok()).map(|(node, view)| (node.0, view)).collect()
+    answers
+        .filter_map(|answer| answer.ok()?.ok())
+        .map(|(node, view)| (node.0, view))
+        .collect_by_insert()
 }
 
 /// The address of the leader that `node` names, if it is another node.

@@ -9,6 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use kraft_model::ErrorCode;
 use kraft_model::access::Permission;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::ElectionType;
 use proto_kafka::messages::describe_configs_request::DescribeConfigsResource;
 use proto_kafka::messages::describe_user_scram_credentials_request::UserName;
@@ -170,7 +171,7 @@ impl Candidate<'_> {
             let described = self.look_up(&request).await?.unwrap_or_default();
             let entries = described.results.iter().flat_map(|result| &result.configs);
             let present = entries.filter_map(|entry| Some((&*entry.name, entry.value.as_deref()?)));
-            if effect_from(&present.collect()) == Effect::Destroys {
+            if effect_from(&present.collect_by_insert()) == Effect::Destroys {
                 return Ok(Some(Effect::Destroys));
             }
         }

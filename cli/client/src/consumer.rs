@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use kraft_model::ErrorCode;
+use kraft_model::collect::CollectByInsert;
 use kraft_records::{BatchIter, BatchView, RecordError};
 use proto_kafka::messages::fetch_request::{FetchPartition, FetchTopic};
 use proto_kafka::messages::fetch_response::PartitionData;
@@ -80,14 +81,16 @@ impl Client {
         match start {
             Start::Earliest => self.earliest_offsets(topic, partitions).await,
             Start::Latest => self.latest_offsets(topic, partitions).await,
-            Start::Offset(offset) => Ok(partitions.iter().map(|&index| (index, offset)).collect()),
+            Start::Offset(offset) => {
+                Ok(partitions.iter().map(|&index| (index, offset)).collect_by_insert())
+            }
             Start::Last(count) => {
                 let first = self.earliest_offsets(topic, partitions).await?;
                 let ends = self.latest_offsets(topic, partitions).await?.into_iter();
                 let start = |index, end: i64| {
                     end.saturating_sub(count).max(first.get(&index).copied().unwrap_or(0))
                 };
-                Ok(ends.map(|(index, end)| (index, start(index, end))).collect())
+                Ok(ends.map(|(index, end)| (index, start(index, end))).collect_by_insert())
             }
             Start::Time(timestamp_ms) => self.offsets_at(topic, partitions, timestamp_ms).await,
         }
@@ -283,7 +286,7 @@ impl Consumer {
                 continue;
             }
             let asked: BTreeMap<i32, i64> =
-                partitions.iter().map(|&index| (index, self.positions[&index])).collect();
+                partitions.iter().map(|&index| (index, self.positions[&index])).collect_by_insert();
             let request = self.request(&asked);
             let client = self.client.clone();
             // A broker may use the whole of max_wait before it answers.
@@ -363,7 +366,8 @@ impl Consumer {
         ClientError::check(ApiKey::Fetch, response.error_code, None)?;
         let bytes = response.records.unwrap_or_default();
         let aborted = response.aborted_transactions.unwrap_or_default();
-        let aborted = aborted.iter().map(|it| (it.first_offset, it.producer_id.0)).collect();
+        let aborted =
+            aborted.iter().map(|it| (it.first_offset, it.producer_id.0)).collect_by_insert();
         let read = whole_batches(bytes, from, aborted);
         let (batches, end) = read.map_err(|error| ClientError::Records {
             topic: self.topic.clone(),

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
+use kraft_model::collect::CollectByInsert;
 use proto_kafka::messages::ApiVersionsResponse;
 
 /// The cluster's id, and what one of its brokers offers. During an upgrade the others may differ.
@@ -33,8 +34,8 @@ impl From<ApiVersionsResponse> for Features {
         let finalized = response.finalized_features.iter();
         let finalized = finalized.map(|it| (it.name.to_string(), it.max_version_level));
         Features {
-            supported: supported.collect(),
-            finalized: finalized.collect(),
+            supported: supported.collect_by_insert(),
+            finalized: finalized.collect_by_insert(),
             epoch: response.finalized_features_epoch,
         }
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use kraft_model::collect::{CollectByInsert, IndirectSort};
 use proto_kafka::messages::MetadataResponse;
 use proto_kafka::messages::metadata_response::{MetadataResponsePartition, MetadataResponseTopic};
 
@@ -69,15 +70,15 @@ impl From<MetadataResponse> for ClusterMetadata {
         ClusterMetadata {
             cluster_id: response.cluster_id.map(|id| id.to_string()),
             controller: known_node(response.controller_id.0),
-            brokers: brokers.map(|broker| (broker.id, broker)).collect(),
-            topics: topics.map(|topic| (topic.name.clone(), topic)).collect(),
+            brokers: brokers.map(|broker| (broker.id, broker)).collect_by_insert(),
+            topics: topics.map(|topic| (topic.name.clone(), topic)).collect_by_insert(),
         }
     }
 }
 
 fn topic(topic: MetadataResponseTopic) -> Option<TopicMetadata> {
     let mut partitions: Vec<_> = topic.partitions.into_iter().map(partition).collect();
-    partitions.sort_by_key(|partition| partition.index);
+    partitions.indirect_sort_by_key(|partition| partition.index);
     Some(TopicMetadata {
         name: topic.name?.to_string(),
         id: topic.topic_id,

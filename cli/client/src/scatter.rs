@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use kraft_model::collect::CollectByInsert;
 use proto_kafka::messages::{ApiKey, TopicName};
 use tokio::time::Instant;
 
@@ -31,7 +32,7 @@ impl Client {
         locate: impl AsyncFn(&[K]) -> Result<Answers<K, Broker>, ClientError>,
         ask: impl AsyncFn(&Connection, i32, &[K]) -> Result<Answers<K, T>, ClientError>,
     ) -> Answers<K, T> {
-        let mut due = Vec::from_iter(BTreeSet::from_iter(keys.iter().cloned()));
+        let mut due = Vec::from_iter(keys.iter().cloned().collect_by_insert::<BTreeSet<_>>());
         let (mut answers, mut retry, began) =
             (Answers::new(), Retry::of(self.options()), Instant::now());
         while !due.is_empty() {
@@ -103,7 +104,7 @@ impl Client {
             let leader = known[place].leader.and_then(|id| metadata.brokers.get(&id));
             leader.cloned().ok_or(ClientError::NoLeader { topic, partition })
         };
-        Ok(partitions.iter().map(|name| (name.clone(), leader(name.clone()))).collect())
+        Ok(partitions.iter().map(|name| (name.clone(), leader(name.clone()))).collect_by_insert())
     }
 
     /// Asks all brokers at once. If one fails, all are asked again, because others may have taken over its work.

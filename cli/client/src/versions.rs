@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use kraft_messages::{DescribeShareGroupOffsetsRequest, ShareFetchRequest};
+use kraft_model::collect::CollectByInsert;
 use proto_kafka::messages::{ApiKey, ApiVersionsResponse};
 use proto_kafka::protocol::{Message, VersionRange};
 
@@ -24,7 +25,7 @@ impl Versions {
         Versions {
             ranges: keys
                 .map(|key| (key.api_key, range(key.min_version, key.max_version)))
-                .collect(),
+                .collect_by_insert(),
         }
     }
 

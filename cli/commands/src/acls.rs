@@ -11,6 +11,7 @@ use kraft_model::access::{
     ANY, Acl, AclFilter, CLUSTER, Entry, Operation, Pattern, PatternFilter, PatternType,
     Permission, Principal, ResourceType,
 };
+use kraft_model::collect::CollectByInsert;
 use kraft_output::{Failure, OutputArgs, notice, table, visible};
 
 /// Show and change what users may do
@@ -181,7 +182,7 @@ async fn add(
     permission: Permission,
 ) -> Result<(), Failure> {
     let added = new.acls(permission);
-    for doubt in BTreeSet::from_iter(added.iter().flat_map(acls::doubts)) {
+    for doubt in added.iter().flat_map(acls::doubts).collect_by_insert::<BTreeSet<_>>() {
         notice(&format!("warning: {doubt}"));
     }
     if has_unknown_type(&new.user) {

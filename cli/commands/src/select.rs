@@ -9,6 +9,7 @@ use kraft_admin::quorum;
 use kraft_client::Client;
 use kraft_local::cluster::SupervisorState;
 use kraft_local::target::Dir;
+use kraft_model::collect::CollectByInsert;
 use kraft_output::{Context, Failure};
 
 const POLL: Duration = Duration::from_millis(10);
@@ -34,7 +35,7 @@ pub(crate) struct Select {
 
 impl Select {
     pub(crate) fn find(&self, dir: &Dir) -> Result<BTreeSet<i32>, Failure> {
-        let mut found: BTreeSet<i32> = self.nodes.iter().copied().collect();
+        let mut found: BTreeSet<i32> = self.nodes.iter().copied().collect_by_insert();
         if self.leader.is_empty() && self.coordinator.is_empty() && !self.controller {
             return Ok(found);
         }

@@ -12,6 +12,7 @@ use kraft_formats::input::{Content, Decoded, FileLimit};
 use kraft_local::cluster::{Cluster, NewClient, add_client};
 use kraft_local::quoting::quoted_path;
 use kraft_local::target::{Action, Target};
+use kraft_model::collect::CollectByInsert;
 use kraft_output::{Context, Failure, OutputArgs, notice, table, visible};
 use serde::Serialize;
 use serde_json::json;
@@ -126,9 +127,12 @@ pub fn run(args: &UsersArgs) -> Result<(), Failure> {
                 false => next_steps(made),
             })
         }
-        UsersCommand::Remove { names, mechanism, dry_run } => {
-            block_on(args.remove(&client()?, names.iter().collect(), *mechanism, *dry_run))
-        }
+        UsersCommand::Remove { names, mechanism, dry_run } => block_on(args.remove(
+            &client()?,
+            names.iter().collect_by_insert(),
+            *mechanism,
+            *dry_run,
+        )),
     }
 }
 

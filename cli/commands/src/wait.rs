@@ -9,6 +9,7 @@ use kraft_admin::system::System;
 use kraft_client::Client;
 use kraft_local::cluster::SupervisorState;
 use kraft_local::target::Target;
+use kraft_model::collect::CollectByInsert;
 use kraft_output::{Failure, notice};
 
 const POLL: Duration = Duration::from_millis(20);
@@ -60,7 +61,7 @@ pub(crate) async fn settle(
             continue;
         }
         let down = local.nodes.iter().filter(|node| node.running().is_none()).map(|node| node.id);
-        let down = down.collect();
+        let down = down.collect_by_insert();
         let waiting = topics::waiting(client, topics, only_led, &down).await?;
         let may_change = local.has_just_lost_a_node();
         if waiting.is_empty() && !may_change {

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use kraft_admin::ids::random_id;
 use kraft_config::{NodeConfig, Voter, parse_voter};
 use kraft_controller::restore::MetadataCopy;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::{NodeId, ReplicaKey};
 use kraft_output::Failure;
 use kraft_storage::{VoterEndpoint, VoterNode};
@@ -124,7 +125,8 @@ impl QuorumFlags {
         for endpoint in voters.iter_mut().flat_map(|voter| &mut voter.endpoints) {
             endpoint.name.clone_from(&name);
         }
-        let ids: std::collections::BTreeSet<NodeId> = voters.iter().map(|v| v.key.id).collect();
+        let ids: std::collections::BTreeSet<NodeId> =
+            voters.iter().map(|v| v.key.id).collect_by_insert();
         if ids.len() < voters.len() || voters.len() > kraft_model::limits::MAX_VOTERS {
             let most = kraft_model::limits::MAX_VOTERS;
             return Err(Failure::usage("cannot format the directories").because(format!(

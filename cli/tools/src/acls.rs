@@ -9,6 +9,7 @@ use kraft_model::access::{
     ANY, Acl, AclFilter, CLUSTER, Entry, Operation, Pattern, PatternFilter, PatternType,
     Permission, Principal, ResourceType,
 };
+use kraft_model::collect::CollectByInsert;
 use kraft_output::{Failure, line, visible};
 
 use super::connect::Connect;
@@ -164,7 +165,7 @@ impl Args {
         let named = named
             .into_iter()
             .flat_map(|(kind, names)| names.iter().map(move |it| (kind, it.trim())));
-        let named: BTreeSet<_> = named.collect();
+        let named: BTreeSet<_> = named.collect_by_insert();
         let named = named.into_iter().map(|(kind, name)| (kind, name.to_owned(), pattern));
         let has_cluster = self.idempotent || (self.cluster && pattern == literal);
         named

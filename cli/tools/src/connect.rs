@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use kraft_client::{Client, ClientOptions};
 use kraft_local::target::{Choice, Dir, Target, broker_address};
+use kraft_model::collect::CollectByInsert;
 use kraft_output::Failure;
 
 use super::properties::Properties;
@@ -95,7 +96,7 @@ impl Connect {
         let (dir, yes) = (self.dir.clone(), self.yes);
         let target =
             Target::of(Choice { brokers, cluster, dir, timeout_ms: None, properties, yes });
-        let properties = Properties(target.properties()?.iter().cloned().collect());
+        let properties = Properties(target.properties()?.iter().cloned().collect_by_insert());
         Ok(Chosen { target, properties, has_file: self.command_config.is_some() })
     }
 }

@@ -8,6 +8,7 @@ use kraft_admin::placement::throttle::{self, Throttle};
 use kraft_admin::placement::{self, Partition, Selector, Step, Survey, file, plans};
 use kraft_client::{Client, PartitionName};
 use kraft_model::balance::Standing;
+use kraft_model::collect::CollectByInsert;
 use kraft_output::{Failure, line};
 use serde::Deserialize;
 use serde_json::json;
@@ -109,7 +110,7 @@ impl Args {
         let topics =
             Vec::from_iter(topics.into_iter().map(|it| Selector { topic: it.topic, index: None }));
         let chosen = survey.select(&topics)?.into_iter().filter(|_| !topics.is_empty());
-        survey.partitions = chosen.map(|(name, it)| (name.clone(), it.clone())).collect();
+        survey.partitions = chosen.map(|(name, it)| (name.clone(), it.clone())).collect_by_insert();
         survey
             .brokers
             .values_mut()
@@ -128,8 +129,11 @@ impl Args {
                 "the replication factor is larger than the number of running brokers in --broker-list",
             );
         }
-        let mut proposed: Targets =
-            survey.partitions.iter().map(|(name, it)| (name.clone(), it.target())).collect();
+        let mut proposed: Targets = survey
+            .partitions
+            .iter()
+            .map(|(name, it)| (name.clone(), it.target()))
+            .collect_by_insert();
         proposed.extend(steps.into_iter().map(|it| (it.name(), it.replicas)));
         let (now, proposed) =
             (present(&survey, &proposed), assignment(&proposed, &BTreeMap::new()));
@@ -266,7 +270,7 @@ fn all_moves(survey: &Survey, targets: &Targets) -> Vec<Step> {
 }
 
 async fn clear_throttles(client: &Client, targets: &Targets) -> Result<String, Fault> {
-    let topics = BTreeSet::from_iter(targets.keys().map(|it| it.0.clone()));
+    let topics = targets.keys().map(|it| it.0.clone()).collect_by_insert::<BTreeSet<_>>();
     throttle::clear(client, &topics).await?;
     let brokers =
         several("broker", " ", client.unfenced_brokers().await?.iter().map(i32::to_string));
@@ -303,8 +307,8 @@ fn present(survey: &Survey, partitions: &Targets) -> String {
         &partitions
             .keys()
             .map(|name| (name.clone(), survey.partitions[name].replicas.clone()))
-            .collect(),
-        &dirs.collect(),
+            .collect_by_insert(),
+        &dirs.collect_by_insert(),
     )
 }
 

@@ -12,8 +12,9 @@ use std::time::{Duration, Instant};
 
 use stateright::{Checker, Expectation, HasDiscoveries, Model, Property};
 
-use super::any_model::{AnyModel, AnyState, erase};
+use super::any_model::{AnyModel, AnyState};
 use super::search::shortest_counterexample;
+use super::shown::KraftModel;
 use super::{Checked, Outcome, SearchLimits};
 
 /// Visits every state of `model`.
@@ -24,11 +25,14 @@ pub fn explore<M: Checked>(model: &M) -> Outcome {
 /// Visits the states of `model` until a limit is reached or an invariant is violated. Then it also
 /// searches for the shortest counterexample.
 pub fn explore_within<M: Checked>(model: &M, limits: &SearchLimits) -> Outcome {
-    explore_any(&erase(model), limits)
+    explore_erased(KraftModel::of(model), limits)
 }
 
-fn explore_any(model: &Arc<dyn AnyModel>, limits: &SearchLimits) -> Outcome {
-    let watched = Watched::new(Arc::clone(model));
+pub(super) fn explore_erased(
+    KraftModel { inner: model, .. }: KraftModel,
+    limits: &SearchLimits,
+) -> Outcome {
+    let watched = Watched::new(Arc::clone(&model));
     let witnesses = Arc::clone(&watched.witnesses);
     let began = Instant::now();
     let mut builder =
@@ -61,7 +65,7 @@ fn explore_any(model: &Arc<dyn AnyModel>, limits: &SearchLimits) -> Outcome {
     if violated {
         let unbounded =
             SearchLimits { progress: Arc::clone(&limits.progress), ..SearchLimits::default() };
-        outcome.violation = shortest_counterexample(&**model, &unbounded);
+        outcome.violation = shortest_counterexample(&*model, &unbounded);
         outcome.seconds = began.elapsed().as_secs_f64();
     }
     outcome

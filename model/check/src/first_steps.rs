@@ -8,8 +8,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Checked;
-use super::any_model::{AnyModel, AnyState, erase};
+use super::any_model::AnyState;
 use super::fingerprints::Fingerprints;
+use super::shown::KraftModel;
 use kraft_model::collect::CollectByInsert;
 
 /// The last step is the one that reaches this number of states.
@@ -20,10 +21,10 @@ type Count = (usize, usize);
 
 /// The numbers of each step in a line, such as `Append 1 5, Crash 3 12`.
 pub fn first_steps<M: Checked>(model: &M) -> Vec<String> {
-    first_steps_of(&*erase(model))
+    first_steps_erased(KraftModel::of(model))
 }
 
-fn first_steps_of(model: &dyn AnyModel) -> Vec<String> {
+pub(super) fn first_steps_erased(KraftModel { inner: model, .. }: KraftModel) -> Vec<String> {
     let mut seen = Fingerprints::new();
     let mut is_new = |state: &AnyState| seen.insert(state.fingerprint());
     let mut level: Vec<AnyState> = model.init_states().into_iter().filter(&mut is_new).collect();

@@ -191,6 +191,16 @@ pub struct Subject {
 }
 
 impl Subject {
+    fn of<S: Source>() -> Subject {
+        Subject {
+            bounds: || S::model().into_bounds(),
+            serve: |address| explorer::serve_erased(S::model(), address, None),
+            replay: |actions| replay::replay_erased(S::model(), actions),
+            first_steps: || first_steps::first_steps_erased(S::model()),
+            erased: S::model,
+        }
+    }
+
     /// The names of the conditions that every state must meet.
     pub fn invariants(&self) -> Vec<&'static str> {
         (self.erased)().invariants()
@@ -202,18 +212,25 @@ impl Subject {
     }
 }
 
-macro_rules! subject {
-    ($model:expr) => {
-        $crate::Subject {
-            bounds: || $crate::Checked::bounds(&$model),
-            serve: |address| $crate::serve(&$model, address),
-            replay: |actions| $crate::replay(&$model, actions),
-            first_steps: || $crate::first_steps(&$model),
-            erased: || $crate::KraftModel::of(&$model),
+/// Creates one model. A function pointer cannot carry a value, so each model of the lists has a type of its own for that.
+/// The functions that are compiled for each of these types only pass [`Source::model`] on.
+trait Source {
+    fn model() -> KraftModel;
+}
+
+/// Defines a [`Source`] with this name.
+macro_rules! source {
+    ($name:ident, $model:expr) => {
+        struct $name;
+        impl $crate::Source for $name {
+            #[inline(never)]
+            fn model() -> $crate::KraftModel {
+                $crate::KraftModel::of(&$model)
+            }
         }
     };
 }
-use subject;
+use source;
 
 /// A configuration that must hold.
 #[derive(Clone, Copy)]
@@ -224,15 +241,26 @@ pub struct Configuration {
     pub explore: fn(&SearchLimits) -> Outcome,
 }
 
+impl Configuration {
+    fn of<S: Source>(tier: Tier) -> Configuration {
+        let name = S::model().into_name();
+        Configuration { name, tier, subject: Subject::of::<S>(), explore: explore_source::<S> }
+    }
+}
+
+fn explore_source<S: Source>(limits: &SearchLimits) -> Outcome {
+    explore::explore_erased(S::model(), limits)
+}
+
+fn search_source<S: Source>(limits: &SearchLimits) -> Outcome {
+    search::search_erased(S::model(), limits)
+}
+
 macro_rules! configuration {
-    ($model:expr, $tier:expr) => {
-        $crate::Configuration {
-            name: $crate::Checked::name(&$model),
-            tier: $tier,
-            subject: $crate::subject!($model),
-            explore: |budget| $crate::explore_within(&$model, budget),
-        }
-    };
+    ($model:expr, $tier:expr) => {{
+        $crate::source!(Configured, $model);
+        $crate::Configuration::of::<Configured>($tier)
+    }};
 }
 use configuration;
 
@@ -262,28 +290,31 @@ pub struct Mutation {
     pub subject_without_bug: Subject,
 }
 
-/// Searches breadth first if the bug must violate an invariant, because with the bug there may be
-/// infinitely many epochs. Visits every state if it must not.
-fn search_for<M: Checked>(model: &M, expected: Expected, limits: &SearchLimits) -> Outcome {
-    match expected {
-        Expected::Killed => search_within(model, limits),
-        Expected::Survives => explore_within(model, limits),
+impl Mutation {
+    fn of<Faulty: Source, Sound: Source>(bug: Bug, expected: Expected) -> Mutation {
+        Mutation {
+            bug,
+            expected,
+            model: Faulty::model().into_name(),
+            subject: Subject::of::<Faulty>(),
+            // With a bug there may be infinitely many epochs, so a search for its violation goes breadth first.
+            search: match expected {
+                Expected::Killed => search_source::<Faulty>,
+                Expected::Survives => explore_source::<Faulty>,
+            },
+            search_without_bug: explore_source::<Sound>,
+            subject_without_bug: Subject::of::<Sound>(),
+        }
     }
 }
 
 /// The [`Mutation`] for a model whose rules inject the bug, and the same model without it.
 macro_rules! mutated {
-    ($bug:ident, $expected:ident, $model:expr, $sound:expr) => {
-        $crate::Mutation {
-            bug: kraft_model::Bug::$bug,
-            expected: $crate::Expected::$expected,
-            model: $crate::Checked::name(&$model),
-            subject: $crate::subject!($model),
-            search: |limits| $crate::search_for(&$model, $crate::Expected::$expected, limits),
-            search_without_bug: |limits| $crate::explore_within(&$sound, limits),
-            subject_without_bug: $crate::subject!($sound),
-        }
-    };
+    ($bug:ident, $expected:ident, $model:expr, $sound:expr) => {{
+        $crate::source!(Faulty, $model);
+        $crate::source!(Sound, $sound);
+        $crate::Mutation::of::<Faulty, Sound>(kraft_model::Bug::$bug, $crate::Expected::$expected)
+    }};
 }
 use mutated;
 

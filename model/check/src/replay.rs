@@ -36,10 +36,11 @@ pub enum End {
 /// Runs these actions, written as in [`Step::action`]. If the model has several initial states, it
 /// begins in the one that allows the most actions.
 pub fn replay<M: Checked>(model: &M, actions: &[String]) -> Replayed {
-    replay_erased(&KraftModel::of(model), actions)
+    replay_erased(KraftModel::of(model), actions)
 }
 
-fn replay_erased(model: &KraftModel, actions: &[String]) -> Replayed {
+pub(super) fn replay_erased(model: KraftModel, actions: &[String]) -> Replayed {
+    let model = &model;
     let runs = model.init_states().into_iter().map(|start| possible(model, start, actions));
     // The first of equals: `max_by_key` would take the last.
     let longest = runs.reduce(|one, other| if other.1.len() > one.1.len() { other } else { one });

@@ -9,6 +9,7 @@ use std::time::Instant;
 
 use super::any_model::{AnyModel, AnyState, erase};
 use super::fingerprints::Fingerprints;
+use super::shown::KraftModel;
 use super::{Checked, Counterexample, Outcome, SearchLimits};
 
 /// The first way to a state: the parent's row in the table, and the number of the action.
@@ -40,12 +41,15 @@ pub(super) fn shortest_counterexample(
 
 /// As [`counterexample_within`]. Returns also the numbers of the search.
 pub fn search_within<M: Checked>(model: &M, limits: &SearchLimits) -> Outcome {
-    search_any(&*erase(model), limits)
+    search_erased(KraftModel::of(model), limits)
 }
 
-fn search_any(model: &dyn AnyModel, limits: &SearchLimits) -> Outcome {
+pub(super) fn search_erased(
+    KraftModel { inner: model, .. }: KraftModel,
+    limits: &SearchLimits,
+) -> Outcome {
     let began = Instant::now();
-    let mut search = Search::new(model);
+    let mut search = Search::new(&*model);
     let violation = search.run(limits);
     let spent = search.origins.len() >= limits.states;
     Outcome {

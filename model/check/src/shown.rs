@@ -21,8 +21,19 @@ pub(super) struct KraftModel {
 }
 
 impl KraftModel {
+    #[inline(never)]
     pub(crate) fn of<M: Checked>(model: &M) -> KraftModel {
         KraftModel { inner: erase(model), draw: None }
+    }
+
+    #[inline(never)]
+    pub(super) fn into_name(self) -> &'static str {
+        self.inner.name()
+    }
+
+    #[inline(never)]
+    pub(super) fn into_bounds(self) -> String {
+        self.inner.bounds()
     }
 
     pub(super) fn invariants(&self) -> Vec<&'static str> {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use super::counts::{Counts, Index, Sign};
 use super::member::Member;
+use crate::collect::CollectByInsert;
 
 /// What a request has to know about the other members.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -29,7 +30,9 @@ impl Tally {
         sign.apply(&mut self.bytes, member.bytes());
         sign.apply(&mut self.size, member.size());
         // A client may name a protocol twice.
-        for name in BTreeSet::from_iter(member.protocols.iter().map(|own| own.name.as_str())) {
+        for name in
+            member.protocols.iter().map(|own| own.name.as_str()).collect_by_insert::<BTreeSet<&_>>()
+        {
             self.protocols.count(name.into(), sign);
         }
         if let Some(instance) = member.instance.as_deref() {

@@ -7,6 +7,7 @@ use super::{
     BeginQuorumEpoch, Effect, ElectionDelay, EndQuorumEpoch, Fetch, FetchOutcome, FetchResponse,
     Message, RaftLog, SnapshotId, Timer, VotersRecord,
 };
+use crate::collect::IndirectSort;
 use crate::inline::InlineVec;
 use crate::limits::MAX_VOTERS;
 use crate::log::Extent;
@@ -232,7 +233,7 @@ impl<R: Rules> Quorum<R> {
     fn successors(&self, leader: &Leader) -> InlineVec<ReplicaKey, MAX_VOTERS> {
         let mut order: InlineVec<(Offset, usize), MAX_VOTERS> =
             leader.ends.iter().copied().zip(0..).collect();
-        order.sort_by_key(|&(end, at)| (std::cmp::Reverse(end), at));
+        order.indirect_sort_by_key(|&(end, at)| (std::cmp::Reverse(end), at));
         let voters = order.iter().map(|&(_, at)| self.voters[at]);
         voters.filter(|voter| voter.id != self.me.id).collect()
     }

@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use super::event::{Answer, Damage, Event, Progress, Question, Remedy, Segment, Situation};
 use crate::cleaner::PurgePoint;
+use crate::collect::IndirectSort;
 use crate::metadata::Partition;
 use crate::{Bug, NodeId, Offset, Rules, Shipped};
 
@@ -15,7 +16,9 @@ pub const PATCH_BYTES: usize = 64 << 20;
 /// more to do.
 pub fn sources(partition: &Partition, me: NodeId) -> Vec<NodeId> {
     let mut sources = partition.replicas.without(&[me]).to_vec();
-    sources.sort_by_key(|node| (partition.isr.contains(node), partition.leader != Some(*node)));
+    sources.indirect_sort_by_key(|node| {
+        (partition.isr.contains(node), partition.leader != Some(*node))
+    });
     sources
 }
 

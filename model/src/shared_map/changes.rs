@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::{Node, SharedMap};
+use crate::collect::CollectByInsert;
 
 /// An entry that was added, removed, or may have changed: the key with the values before and after.
 pub type Change<'a, K, V> = (&'a K, Option<&'a V>, Option<&'a V>);
@@ -36,8 +37,9 @@ fn unshared<'a, K, V>(
     loop {
         let heights = (height(&one), height(&other));
         if heights.0 == heights.1 {
-            let [ones, others] = [&one, &other]
-                .map(|level| level.iter().map(|it| Arc::as_ptr(it)).collect::<BTreeSet<_>>());
+            let [ones, others] = [&one, &other].map(|level| {
+                level.iter().map(|it| Arc::as_ptr(it)).collect_by_insert::<BTreeSet<_>>()
+            });
             one.retain(|node| !others.contains(&Arc::as_ptr(node)));
             other.retain(|node| !ones.contains(&Arc::as_ptr(node)));
         }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use super::frame::{ReadError, TraceFile};
 use super::machines::{RecordedStep, StepResult};
 use super::{AnyMachine, Entry, Header, Input, Outcome, Output, Start};
+use crate::collect::IndirectSort;
 use crate::{Incarnation, NodeId, Rules, Shipped};
 
 /// The files of one recording in order, as bytes. Cheap to clone.
@@ -31,12 +32,12 @@ impl Recorded {
             run.push((header.file, bytes));
         }
         let gathered = runs.into_iter().map(|((incarnation, thread), mut files)| {
-            files.sort_by_key(|(number, _)| *number);
+            files.indirect_sort_by_key(|(number, _)| *number);
             let files = files.into_iter().map(|(_, bytes)| bytes).collect();
             Recorded::new(files).map_err(|error| (format!("{thread} of run {incarnation}"), error))
         });
         let mut gathered = gathered.collect::<Result<Vec<_>, _>>()?;
-        gathered.sort_by_key(|it| (it.header.node, it.header.at));
+        gathered.indirect_sort_by_key(|it| (it.header.node, it.header.at));
         Ok(gathered)
     }
 

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use kraft_model::collect::CollectByInsert;
+
 pub const ROOT: &str = "root";
 
 /// Kafka's levels, each with the filter of `tracing` that is nearest to it.
@@ -150,7 +152,7 @@ impl Loggers {
         let level = |name| lineage(name).chain([ROOT]).find_map(|name| levels.get(name).copied());
         let names =
             MODULES.iter().map(|it| it.0).chain([ROOT]).chain(levels.keys().map(|it| &**it));
-        names.map(|name| (name.to_owned(), level(name).unwrap_or("INFO"))).collect()
+        names.map(|name| (name.to_owned(), level(name).unwrap_or("INFO"))).collect_by_insert()
     }
 
     /// Sets one of [`LEVELS`]. Without a level the logger has that of its package again.

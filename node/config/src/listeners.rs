@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use kraft_base::secure::sasl::SaslSettings;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::{Endpoint, SecurityProtocol};
 
 use super::endpoint::{self, Listener};
@@ -66,7 +67,8 @@ impl Listeners {
         servers: &[(String, u16)],
     ) {
         let hosts = voters.iter().map(|it| &it.host).chain(servers.iter().map(|(host, _)| host));
-        let remote: BTreeSet<_> = hosts.filter(|host| !endpoint::is_loopback(host)).collect();
+        let remote: BTreeSet<&_> =
+            hosts.filter(|host| !endpoint::is_loopback(host)).collect_by_insert();
         for Endpoint { listener, host, .. } in &self.advertised {
             let is_for_nodes = *listener == self.inter_broker
                 || voters.is_empty() && self.controllers.first() == Some(listener);
@@ -106,13 +108,15 @@ fn protocols(reader: &mut Reader, controllers: &[String]) -> Protocols {
             let (name, of) = text.split_once(':')?;
             Some((name.trim().to_ascii_uppercase(), protocol(&of.trim().to_ascii_uppercase())?))
         };
-        return reader.parsed(KEY, form, pair).into_iter().collect();
+        return reader.parsed(KEY, form, pair).into_iter().collect_by_insert();
     }
     let own = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"]
         .into_iter()
         .filter_map(|name| Some((name.to_owned(), protocol(name)?)));
-    let mut all: Protocols =
-        controllers.iter().map(|name| (name.clone(), SecurityProtocol::Plaintext)).collect();
+    let mut all: Protocols = controllers
+        .iter()
+        .map(|name| (name.clone(), SecurityProtocol::Plaintext))
+        .collect_by_insert();
     all.extend(own);
     all
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use kraft_base::limits::{CLIENT_FRAME, TIME_SLICE};
 use kraft_base::trace::TraceConfig;
 use kraft_model::NodeId;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::config::{LEGACY_CLIENTS, TOPIC_KEYS, TopicKey};
 use kraft_model::quota::{Window, Windows};
 use kraft_platform::stand_in::StandIn;
@@ -243,7 +244,7 @@ fn log_dirs(reader: &mut Reader) -> Vec<PathBuf> {
     if dirs.is_empty() {
         reader.missing("log.dirs", "set the directory for this node's data");
     }
-    let distinct: BTreeSet<&String> = dirs.iter().collect();
+    let distinct: BTreeSet<&String> = dirs.iter().collect_by_insert();
     if distinct.len() < dirs.len() {
         reader.conflict("log.dirs", "a directory is listed twice");
     }
@@ -253,7 +254,7 @@ fn log_dirs(reader: &mut Reader) -> Vec<PathBuf> {
 fn voters(reader: &mut Reader, node_id: NodeId, roles: Roles) -> Vec<Voter> {
     const KEY: &str = "controller.quorum.voters";
     let voters = reader.parsed(KEY, endpoint::VOTER_FORM, endpoint::voter);
-    let ids: BTreeSet<NodeId> = voters.iter().map(|voter| voter.id).collect();
+    let ids: BTreeSet<NodeId> = voters.iter().map(|voter| voter.id).collect_by_insert();
     if ids.len() < voters.len() {
         reader.conflict(KEY, "an id is listed twice");
     }
@@ -414,5 +415,5 @@ fn topic_defaults(reader: &Reader) -> BTreeMap<String, String> {
             None => topic.default.to_owned(),
         }
     };
-    TOPIC_KEYS.iter().map(|key| (key.name.to_owned(), default_of(key))).collect()
+    TOPIC_KEYS.iter().map(|key| (key.name.to_owned(), default_of(key))).collect_by_insert()
 }

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::config::{
     NodeKey, did_you_mean, elements, listener_key, nearest, node_key, node_keys, parse_bool, unused,
 };
@@ -97,7 +98,10 @@ impl Reader {
             }
         }
         let shown = |key: &str, value| if is_secret(key) { HIDDEN.to_owned() } else { value };
-        given.into_iter().map(|(key, given)| (key.clone(), shown(&key, given.value))).collect()
+        given
+            .into_iter()
+            .map(|(key, given)| (key.clone(), shown(&key, given.value)))
+            .collect_by_insert()
     }
 
     /// The value in force and its source.

@@ -7,6 +7,7 @@ use std::time::Duration;
 use kraft_base::secure::sasl::{SaslSettings, Tokens};
 use kraft_model::Secret;
 use kraft_model::access::{AccessPolicy, Principal};
+use kraft_model::collect::{CollectByInsert, IndirectSort};
 use kraft_model::metadata::config::elements;
 use kraft_model::metadata::{Endpoint, ScramMechanism, SecurityProtocol};
 use kraft_sasl::oauth::{self, TokenRules, unsigned};
@@ -55,7 +56,7 @@ pub(super) fn of_listeners(
         reader.warn(JAAS, message);
     }
     let names = names.filter(|name| !is_of_peers(name));
-    names.map(|name| (name.clone(), Arc::new(settings(reader, name)))).collect()
+    names.map(|name| (name.clone(), Arc::new(settings(reader, name)))).collect_by_insert()
 }
 
 /// This node's login at that listener of other nodes: the one that Kafka would use, or else another one that it has.
@@ -108,7 +109,7 @@ fn login_by(reader: &mut Reader, listener: &str, mechanism: Mechanism) -> Option
         };
         return unsigned.cloned().map(OwnLogin::Unsigned).or(modules.iter().find_map(by_secret));
     }
-    modules.sort_by_key(|jaas| jaas.module != mechanism.module());
+    modules.indirect_sort_by_key(|jaas| jaas.module != mechanism.module());
     modules.iter().find_map(|jaas| {
         let (user, password) =
             (jaas.text("username")?.to_owned(), jaas.option("password")?.clone());

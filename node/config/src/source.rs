@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use config::{FileFormat, FileStoredFormat, Format, Map, Source, Value, ValueKind};
+use kraft_model::collect::CollectByInsert;
 
 use super::error::{ConfigError, Warning};
 use super::properties;
@@ -103,7 +104,7 @@ pub(super) fn collect(
         Ok(config) => {
             let unquoted =
                 |(key, given): (String, Given)| (key[1..key.len() - 1].to_owned(), given);
-            flat(config.cache, "").into_iter().map(unquoted).collect()
+            flat(config.cache, "").into_iter().map(unquoted).collect_by_insert()
         }
         Err(error) => {
             errors.push(ConfigError::Syntax {
@@ -178,7 +179,7 @@ fn flat(value: Value, name: &str) -> Layer {
             .flat_map(|(key, value)| {
                 flat(value, &if name.is_empty() { key } else { format!("{name}.{key}") })
             })
-            .collect(),
+            .collect_by_insert(),
         ValueKind::Array(items) => {
             let items: Vec<String> = items.iter().map(Value::to_string).collect();
             Layer::from([(name.to_owned(), Given { value: items.join(","), origin })])

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use kraft_base::secure::PrincipalRules;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::config::node_key;
 use kraft_model::metadata::{Endpoint, SecurityProtocol};
 use kraft_platform::stand_in::locate;
@@ -71,7 +72,7 @@ pub(super) fn of_listeners(
     let read = |Endpoint { listener, protocol, .. }: &Endpoint| {
         Some((listener.clone(), of_listener(reader, listener, *protocol)?))
     };
-    of_clients.filter_map(read).collect()
+    of_clients.filter_map(read).collect_by_insert()
 }
 
 /// How a listener encrypts, if it does.

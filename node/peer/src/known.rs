@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use kraft_model::NodeId;
+use kraft_model::collect::CollectByInsert;
 
 /// Host and port.
 pub type Endpoint = (String, u16);
@@ -68,6 +69,6 @@ impl Known {
         seen.retain(|node, _| controllers.contains_key(node) || brokers.contains_key(node));
         let named = controllers.values().chain(brokers.values());
         let named = named.filter_map(|(host, _)| host.parse::<IpAddr>().ok());
-        *addresses = named.chain(seen.values().copied()).collect();
+        *addresses = named.chain(seen.values().copied()).collect_by_insert();
     }
 }

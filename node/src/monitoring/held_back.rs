@@ -19,6 +19,7 @@ use futures_util::future::join_all;
 use kraft_base::limits::METRICS_TRANSACTIONS;
 use kraft_broker::coordinator::TransactionCoordinators;
 use kraft_broker::shard::{Partitions, Unstable};
+use kraft_model::collect::{CollectByInsert, IndirectSort};
 use kraft_model::metadata::Image;
 use kraft_model::replica::ProducerEntry;
 use kraft_model::transaction::{Phase, TRANSACTIONS_TOPIC, TransactionState};
@@ -134,7 +135,7 @@ impl HeldBack {
         let answers = new.into_iter().take(QUESTIONS).map(async |(id, producer)| {
             self.transactions.check_abandoned(*id, producer.id).await.ok().map(|()| *id)
         });
-        join_all(answers).await.into_iter().flatten().collect()
+        join_all(answers).await.into_iter().flatten().collect_by_insert()
     }
 
     /// The metrics in OpenMetrics' text format.
@@ -177,7 +178,7 @@ impl Seen {
 
     /// Returns the transactions that the last look has not found. The oldest ones count if there are too many.
     fn replace_open(&mut self, mut open: Vec<Open>) -> Vec<Open> {
-        open.sort_by(|one, other| (one.since, &one.id).cmp(&(other.since, &other.id)));
+        open.indirect_sort_by(|one, other| (one.since, &one.id).cmp(&(other.since, &other.id)));
         open.truncate(METRICS_TRANSACTIONS);
         let before = std::mem::replace(&mut self.open, open);
         let is_new =
@@ -213,7 +214,7 @@ impl Seen {
     /// The last stable offsets behind hanging transactions.
     fn hanging(&self) -> BTreeMap<TopicPartition, Offset> {
         let hanging = self.stuck.iter().filter(|(_, it)| it.hangs);
-        hanging.map(|(id, it)| (*id, it.at.last_stable)).collect()
+        hanging.map(|(id, it)| (*id, it.at.last_stable)).collect_by_insert()
     }
 
     fn text(&self, name: impl Fn(TopicPartition) -> Option<(String, i32)>) -> String {

@@ -9,6 +9,7 @@ use kraft_base::http::{Request, Response, Routes, Users, percent, response};
 use kraft_config::Redpanda;
 use kraft_model::Secret;
 use kraft_model::access::Principal;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::{Broker, Endpoint, Partition, ScramMechanism, UserChange};
 use kraft_protocol::Backend;
 use serde_json::{Value, json};
@@ -93,7 +94,11 @@ impl AdminApi {
             ),
             "/v1/node_config" => self.node(),
             USERS => {
-                let names = BTreeSet::from_iter(image.users.keys().map(|(name, _)| name.clone()));
+                let names = image
+                    .users
+                    .keys()
+                    .map(|(name, _)| name.clone())
+                    .collect_by_insert::<BTreeSet<_>>();
                 names.into_iter().collect()
             }
             _ => return None,

@@ -16,6 +16,7 @@ use kraft_broker::shard::{Dependencies, Partitions, ShardThreads};
 use kraft_broker::space_reports::SpaceReports;
 use kraft_config::NodeConfig;
 use kraft_controller::client::ControllerClient;
+use kraft_model::collect::IndirectSort;
 use kraft_model::metadata::{BrokerRegistration, Endpoint, Feature, FormatLevel, Image};
 use kraft_model::{BrokerEpoch, Incarnation, Offset};
 use kraft_peer::{Guard, Links, witness};
@@ -268,7 +269,7 @@ fn registration(
     mut endpoints: Vec<Endpoint>,
 ) -> BrokerRegistration {
     // Controllers that do not know this listener's name use the first one.
-    endpoints.sort_by_key(|at| at.listener != config.inter_broker_listener);
+    endpoints.indirect_sort_by_key(|at| at.listener != config.inter_broker_listener);
     BrokerRegistration {
         cluster: identity.cluster,
         broker: config.node_id,

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_client::{AlterOp, NewTopic};
 use kraft_model::access::{Acl, stored_address};
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::config::{Kind, MIN_INSYNC_REPLICAS, topic_key};
 use kraft_model::quota::{Entity, QuotaChange, QuotaKind, Rate};
 use kraft_output::Failure;
@@ -300,7 +301,7 @@ impl Comparison<'_> {
 
     fn compare_acls(&mut self, wanted: &BTreeMap<Acl, Place>) {
         let present = self.present.declaration.acls.iter().flatten();
-        let mut left = BTreeSet::from_iter(present.map(|(acl, _)| acl));
+        let mut left = present.map(|(acl, _)| acl).collect_by_insert::<BTreeSet<&_>>();
         let mut seen = BTreeSet::new();
         for (acl, place) in wanted {
             let mut stored = acl.clone();

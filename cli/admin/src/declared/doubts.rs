@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_client::AlterOp;
 use kraft_model::access::{ANY, Acl, PatternType, Permission, ResourceType};
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::config::MIN_INSYNC_REPLICAS;
 use kraft_model::quota::{Entity, EntityType};
 use kraft_output::{Failure, counted, notice, visible};
@@ -35,8 +36,8 @@ impl Doubts {
         steps: &[Step],
     ) -> Doubts {
         let mut doubts = Doubts {
-            warnings: present.warnings.iter().cloned().collect(),
-            suspicions: wanted.suspicions.iter().cloned().collect(),
+            warnings: present.warnings.iter().cloned().collect_by_insert(),
+            suspicions: wanted.suspicions.iter().cloned().collect_by_insert(),
             locks_out: false,
         };
         doubts.check_topics(wanted, present, steps);
@@ -45,11 +46,11 @@ impl Doubts {
             let in_cluster = match kind {
                 Kind::Topic => {
                     let listed = present.declaration.topics.iter().flatten().map(|(name, _)| name);
-                    listed.chain(&surroundings.topics).map(String::as_str).collect()
+                    listed.chain(&surroundings.topics).map(String::as_str).collect_by_insert()
                 }
                 Kind::User => {
                     let with_password = surroundings.users.iter().map(String::as_str);
-                    with_password.chain(kind.names_in(&present.declaration)).collect()
+                    with_password.chain(kind.names_in(&present.declaration)).collect_by_insert()
                 }
                 _ => kind.names_in(&present.declaration),
             };
@@ -95,7 +96,8 @@ impl Doubts {
     }
 
     fn check_topics(&mut self, wanted: &Declaration, present: &Observed, steps: &[Step]) {
-        let changed = BTreeSet::from_iter(steps.iter().filter_map(|step| step.change.topic()));
+        let changed =
+            steps.iter().filter_map(|step| step.change.topic()).collect_by_insert::<BTreeSet<&_>>();
         let resets_minimum = |step: &&Step| {
             let reset = AlterOp::Delete(MIN_INSYNC_REPLICAS.to_owned());
             matches!(&step.change, Change::Settings { changes, .. } if changes.contains(&reset))

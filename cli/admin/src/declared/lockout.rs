@@ -9,6 +9,7 @@ use kraft_client::Security;
 use kraft_model::access::{
     ANY, AccessPolicy, Acl, Acls, CLUSTER, Client, Operation, Principal, ResourceType,
 };
+use kraft_model::collect::CollectByInsert;
 
 use super::change::{Change, Step};
 use crate::system::Vendor;
@@ -93,8 +94,12 @@ pub(super) fn lockout<'a>(
             && !may_change(&after, client)
             && caller.may_act_as_broker.is_none_or(|reported| reported == acts_as_broker)
     };
-    let hosts = BTreeSet::from_iter(before.iter().chain(after.iter()).map(|acl| acl.entry.host));
-    let listed = present.iter().map(|acl| &acl.entry.principal).collect();
+    let hosts = before
+        .iter()
+        .chain(after.iter())
+        .map(|acl| acl.entry.host)
+        .collect_by_insert::<BTreeSet<_>>();
+    let listed = present.iter().map(|acl| &acl.entry.principal).collect_by_insert();
     let hosts = &hosts;
     let mut clients = caller.identity.candidates(listed).into_iter().flat_map(|principal| {
         hosts.iter().map(move |host| Client { principal: principal.clone(), host: host.clone() })

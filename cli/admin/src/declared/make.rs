@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use kraft_client::{Client, ClientError};
+use kraft_model::collect::CollectByInsert;
 use kraft_output::{Failure, counted, notice, visible};
 
 use super::change::{Change, OVERLAPPING, Step};
@@ -207,7 +208,8 @@ impl<'a> Run<'a> {
 
     /// Waits a moment until the broker shows all changes, so that the next command sees them.
     pub async fn settle(&self) {
-        let made = BTreeSet::from_iter(self.steps().into_iter().map(|step| &step.text));
+        let made =
+            self.steps().into_iter().map(|step| &step.text).collect_by_insert::<BTreeSet<&_>>();
         let is_made = |left: &Step| made.contains(&left.text);
         // The changes may have taken the permission to look.
         if let Ok(Some(text)) = self.missing_after(METADATA_LAG, &is_made).await {

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use kraft_client::{Client, ClientError, ResourceKind, Synonym, within};
 use kraft_model::ErrorCode;
 use kraft_model::access::{Acl, AclFilter, Operation};
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::config::MIN_INSYNC_REPLICAS;
 use kraft_model::quota::{Entity, Name, QuotaKind, Rate};
 use kraft_output::{Context, Failure, counted};
@@ -270,7 +271,7 @@ async fn topics(
         if let Err(error) = &moves
             && factors.len() > 1
         {
-            factors = factors.into_iter().take(1).collect();
+            factors = factors.into_iter().take(1).collect_by_insert();
             warnings.push(format!(
                 "the lowest replication factor in topic '{name}' counts, because it is unknown whether the other partitions move: {error}"
             ));
@@ -329,7 +330,7 @@ async fn defaults(client: &Client, topic: &str) -> BTreeMap<String, String> {
         };
         Some((entry.name, value?))
     });
-    defaults.collect()
+    defaults.collect_by_insert()
 }
 
 /// Returns `None` for a cluster without an authorizer.
@@ -349,7 +350,7 @@ pub(super) async fn acls(
         let named = AclFilter { principal: Some("UserV2:*".to_owned()), ..acls::EVERY };
         found.extend(client.acls(&named).await?);
     }
-    Ok(Some(found.into_iter().map(|acl| (acl, Place::default())).collect()))
+    Ok(Some(found.into_iter().map(|acl| (acl, Place::default())).collect_by_insert()))
 }
 
 fn is_of_numbered_account(acl: &Acl) -> bool {

@@ -6,6 +6,7 @@ use std::io::ErrorKind;
 use futures_util::future::join_all;
 use kraft_base::quorum_view::{QuorumView, VoterView};
 use kraft_client::{Client, ResourceKind};
+use kraft_model::collect::CollectByInsert;
 use kraft_model::{DirectoryId, ReplicaKey};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -118,7 +119,7 @@ impl Controllers {
                 found.unwrap_or_else(|_| Found::Unknown(format!("no response in {patience:.0?}"))),
             )
         };
-        Answers(join_all(addresses.into_iter().map(ask)).await.into_iter().collect())
+        Answers(join_all(addresses.into_iter().map(ask)).await.into_iter().collect_by_insert())
     }
 
     async fn find(&self, address: &str) -> Found {

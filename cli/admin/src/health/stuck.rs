@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use kraft_client::{Client, ClusterMetadata, PartitionMetadata, PartitionName, Trouble};
+use kraft_model::collect::CollectByInsert;
 
 use super::finding::{Finding, MAKE_ROOM, Offsets, finding};
 use super::internal_topics::uncreated;
@@ -79,7 +80,8 @@ impl Troubles {
         let metadata = client.metadata(None).await.doing(failed)?;
         // These only add to a text, and need the active controller.
         let moves = tokio::time::timeout(MOVES_PATIENCE, client.reassignments()).await;
-        let moving = moves.ok().and_then(Result::ok).unwrap_or_default().into_keys().collect();
+        let moving =
+            moves.ok().and_then(Result::ok).unwrap_or_default().into_keys().collect_by_insert();
         Ok(self.explain(&metadata, &moving))
     }
 
@@ -251,8 +253,11 @@ fn transactions(places: &[StuckOffsets]) -> Option<Finding> {
 
 /// The brokers of the places are the leaders, which wait for the broker `by`.
 fn held_writes(by: i32, places: &[StuckOffsets]) -> Option<Finding> {
-    let leaders =
-        BTreeSet::from_iter(places.iter().map(|place| place.broker).filter(|id| *id != by));
+    let leaders = places
+        .iter()
+        .map(|place| place.broker)
+        .filter(|id| *id != by)
+        .collect_by_insert::<BTreeSet<_>>();
     let state = format!("writes have waited for seconds, because broker {by} has not stored them");
     let next = match leaders.is_empty() {
         true => format!("check the disk and the log of broker {by}"),

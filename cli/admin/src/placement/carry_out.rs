@@ -8,6 +8,7 @@ use kraft_client::{
     Client, ClusterMetadata, ElectionType, PartitionMetadata, PartitionName, Reassignment,
 };
 use kraft_model::ErrorCode;
+use kraft_model::collect::CollectByInsert;
 
 use super::disks::Disks;
 use super::elections;
@@ -203,9 +204,12 @@ impl<'a> Run<'a> {
     async fn partly_copied(&self) -> u64 {
         let copies = || self.running.iter().flat_map(|step| step.added().map(move |id| (step, id)));
         let names = Vec::from_iter(self.running.iter().map(|it| it.name()));
-        let disks =
-            Disks::glance(self.client, BTreeSet::from_iter(copies().map(|it| it.1)), Some(&names))
-                .await;
+        let disks = Disks::glance(
+            self.client,
+            copies().map(|it| it.1).collect_by_insert::<BTreeSet<_>>(),
+            Some(&names),
+        )
+        .await;
         copies()
             .map(|(step, id)| disks.size(&step.name(), id).unwrap_or(0).min(step.size_bytes))
             .sum()
@@ -225,7 +229,7 @@ impl<'a> Run<'a> {
         &self,
         steps: impl Iterator<Item = &Step>,
     ) -> Result<ClusterMetadata, Failure> {
-        let topics = BTreeSet::from_iter(steps.map(|it| it.topic.as_str()));
+        let topics = steps.map(|it| it.topic.as_str()).collect_by_insert::<BTreeSet<&_>>();
         self.client.metadata(Some(&Vec::from_iter(topics))).await.doing(cannot_watch)
     }
 }
@@ -237,7 +241,8 @@ fn found<'a>(metadata: &'a ClusterMetadata, step: &Step) -> Option<&'a Partition
 
 fn is_same(step: &Step, moving: &Reassignment) -> bool {
     let kept = step.from.iter().filter(|id| !moving.removing.contains(id));
-    BTreeSet::from_iter(kept.chain(&moving.adding)) == BTreeSet::from_iter(&step.replicas)
+    kept.chain(&moving.adding).collect_by_insert::<BTreeSet<&_>>()
+        == BTreeSet::from_iter(&step.replicas)
 }
 
 fn obstacle(metadata: &ClusterMetadata, step: &Step) -> Option<String> {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use kraft_client::{Client, ClientError, LogDir, PartitionName};
+use kraft_model::collect::CollectByInsert;
 use kraft_output::{Failure, list, notice, visible};
 
 /// A broker that hangs is listed as alive until its session ends. It must not hold up each command for so long.
@@ -124,7 +125,7 @@ impl Disks {
         let dirs = self.dirs.get(&broker)?.iter();
         let disks: BTreeMap<_, _> = dirs
             .filter_map(|it| Some(((it.total_bytes, it.usable_bytes), it.usable_bytes?)))
-            .collect();
+            .collect_by_insert();
         disks.into_values().reduce(u64::saturating_add)
     }
 }

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use kraft_client::{ApiKey, Client, ClientError, ElectionType, Outcomes, PartitionName};
 use kraft_model::ErrorCode;
+use kraft_model::collect::CollectByInsert;
 
 use super::survey::Survey;
 use kraft_output::{Context, Failure};
@@ -27,8 +28,8 @@ pub async fn elect(
         !outcome.as_ref().is_err_and(|error| needless.contains(&error.code()))
     });
     let elected = || outcomes.iter().filter(|(_, outcome)| outcome.is_ok()).map(|(name, _)| name);
-    let (topics, began) =
-        (Vec::from_iter(BTreeSet::from_iter(elected().map(|it| it.0.as_str()))), Instant::now());
+    let topics: BTreeSet<&str> = elected().map(|it| it.0.as_str()).collect_by_insert();
+    let (topics, began) = (Vec::from_iter(topics), Instant::now());
     while began.elapsed() < PATIENCE {
         let metadata = client.metadata(Some(&topics)).await.doing(failed)?;
         let mut found = elected().filter_map(|(topic, index)| {
@@ -71,5 +72,5 @@ pub fn foresee(survey: &Survey, kind: ElectionType, partitions: &[PartitionName]
             ClientError::check(ApiKey::ElectLeaders, error.code(), Some(why))
         }
     };
-    partitions.iter().map(|name| (name.clone(), outcome(name))).collect()
+    partitions.iter().map(|name| (name.clone(), outcome(name))).collect_by_insert()
 }

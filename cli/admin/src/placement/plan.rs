@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_client::PartitionName;
+use kraft_model::collect::CollectByInsert;
 use serde::Serialize;
 
 use super::names::{named, some};
@@ -95,7 +96,8 @@ impl Plan {
         }
         received.iter().try_for_each(|(&id, &bytes)| check_space(survey, id, bytes, what))?;
         let before = survey.usage(&BTreeMap::new());
-        let after = survey.usage(&steps.iter().map(|it| (it.name(), &it.replicas[..])).collect());
+        let after =
+            survey.usage(&steps.iter().map(|it| (it.name(), &it.replicas[..])).collect_by_insert());
         let brokers = survey.brokers.iter().map(|(&id, broker)| Change {
             id,
             rack: broker.rack.clone(),
@@ -185,8 +187,10 @@ fn check_replicas(
         "start one of their brokers. If these are gone, 'kraft partitions elect --unclean TOPIC' takes a replica that lags; \
          without any, run 'kraft topics delete TOPIC'",
     )?;
-    let down: BTreeSet<_> =
-        moving().flat_map(|it| &it.replicas).filter(|&&id| !survey.is_alive(id)).collect();
+    let down: BTreeSet<&_> = moving()
+        .flat_map(|it| &it.replicas)
+        .filter(|&&id| !survey.is_alive(id))
+        .collect_by_insert();
     refuse(
         &|step, _| step.replicas.iter().any(|id| down.contains(id)),
         &format!(

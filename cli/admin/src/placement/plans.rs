@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use kraft_client::PartitionName;
 use kraft_model::NodeId;
 use kraft_model::balance::{Host, Placed, Planner, Reason, Standing};
+use kraft_model::collect::CollectByInsert;
 
 use super::names::some;
 use super::plan::{Plan, Step, check_rest};
@@ -172,7 +173,7 @@ fn with_elections(
     mut steps: Vec<Step>,
     is_wanted: impl Fn(&Partition) -> bool,
 ) -> Vec<Step> {
-    let planned: BTreeSet<_> = steps.iter().map(Step::name).collect();
+    let planned: BTreeSet<_> = steps.iter().map(Step::name).collect_by_insert();
     for (name, it) in &survey.partitions {
         let is_due = it
             .replicas

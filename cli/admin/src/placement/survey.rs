@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 use kraft_client::{Client, ClientError, PartitionName, Reassignment, ResourceKind, within};
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::config::MIN_INSYNC_REPLICAS;
 use serde::Serialize;
 
@@ -139,7 +140,8 @@ impl Survey {
                 },
             )
         });
-        let mut survey = Survey { system, brokers: brokers.collect(), ..Survey::default() };
+        let mut survey =
+            Survey { system, brokers: brokers.collect_by_insert(), ..Survey::default() };
         let topics = client.metadata(None).await.doing(failed)?.topics;
         let has_minimum = !survey.system.ignores_topic_setting(MIN_INSYNC_REPLICAS);
         let names = Vec::from_iter(topics.keys().map(String::as_str).filter(|_| has_minimum));
@@ -207,7 +209,7 @@ impl Survey {
         selectors: &[Selector],
     ) -> Result<BTreeMap<&PartitionName, &Partition>, Failure> {
         if selectors.is_empty() {
-            return Ok(self.partitions.iter().collect());
+            return Ok(self.partitions.iter().collect_by_insert());
         }
         let mut selected = BTreeMap::new();
         for selector in selectors {
@@ -240,7 +242,7 @@ impl Survey {
     /// If these partitions had these replicas, and the first one led.
     pub fn usage(&self, targets: &BTreeMap<PartitionName, &[i32]>) -> BTreeMap<i32, Usage> {
         let mut usage: BTreeMap<_, _> =
-            self.brokers.keys().map(|&id| (id, Usage::default())).collect();
+            self.brokers.keys().map(|&id| (id, Usage::default())).collect_by_insert();
         for (name, it) in &self.partitions {
             let (replicas, leader) = targets
                 .get(name)

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join_all;
 use kraft_client::{AlterOp, Client, ClientError, ResourceKind, is_unknown_topic, within};
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::config::MIN_INSYNC_REPLICAS;
 use kraft_output::{notice, visible};
 
@@ -31,8 +32,8 @@ impl Throttle {
         unresponsive: &BTreeSet<i32>,
     ) -> Result<(), ClientError> {
         let copying = steps.iter().filter(|it| it.added().next().is_some());
-        let involved: BTreeSet<_> =
-            copying.flat_map(|it| it.from.iter().chain(&it.replicas)).collect();
+        let involved: BTreeSet<&_> =
+            copying.flat_map(|it| it.from.iter().chain(&it.replicas)).collect_by_insert();
         for id in client.unfenced_brokers().await?.iter().filter(|id| involved.contains(id)) {
             if unresponsive.contains(id) {
                 notice(&format!("warning: broker {id} does not respond, so it gets no throttle"));

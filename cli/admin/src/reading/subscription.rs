@@ -12,6 +12,7 @@ use kraft_client::{
     Next, Offsets, Start, TopicMetadata, is_unknown_topic,
 };
 use kraft_model::ErrorCode;
+use kraft_model::collect::CollectByInsert;
 
 use kraft_output::notice;
 
@@ -237,7 +238,7 @@ impl Subscription {
             )
         };
         let found = found.iter().map(|it| (it.name.clone(), indexes(it)));
-        let found = BTreeMap::from_iter(found.filter(|(_, all)| !all.is_empty()));
+        let found = found.filter(|(_, all)| !all.is_empty()).collect_by_insert::<BTreeMap<_, _>>();
         if self.known.as_ref() == Some(&found) {
             return Ok(false);
         }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use kraft_isolation::Schema;
+use kraft_model::collect::CollectByInsert;
 use kraft_output::Failure;
 use kraft_schemas::Link;
 use serde_json::{Value, json};
@@ -38,11 +39,11 @@ impl<'a> Registration<'a> {
     pub fn new(registry: &'a Registry, tree: &Tree) -> Registration<'a> {
         let pairs =
             tree.by_subject.iter().map(|(subject, file)| (subject.clone(), file.path().to_owned()));
-        let subjects = pairs.clone().map(|(subject, path)| (path, subject)).collect();
+        let subjects = pairs.clone().map(|(subject, path)| (path, subject)).collect_by_insert();
         Registration {
             registry,
             subjects,
-            owners: pairs.collect(),
+            owners: pairs.collect_by_insert(),
             existing: None,
             done: BTreeMap::new(),
             is_dry_run: false,

@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use kraft_client::{AlterOp, Client, ClientError, ConfigEntry, ResourceKind, within};
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::config::{
     TOPIC_KEYS, did_you_mean, is_foreign, nearest, node_keys, without_effect,
 };
@@ -138,7 +139,7 @@ pub(crate) async fn of_any_broker(client: &Client) -> BTreeMap<String, String> {
         }
     };
     let keys = within(PATIENCE, first_answer).await.unwrap_or_default();
-    keys.into_iter().filter_map(|key| Some((key.name, key.value?))).collect()
+    keys.into_iter().filter_map(|key| Some((key.name, key.value?))).collect_by_insert()
 }
 
 /// Returns the effect of these changes. It asks for the present values only if they can spare a

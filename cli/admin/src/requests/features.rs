@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use kraft_client::{Client, ClientError, Features};
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::{FORMAT_FEATURE, FeatureUpdate, FormatLevel};
 use serde::Serialize;
 
@@ -36,7 +37,7 @@ pub async fn describe(client: &Client) -> Result<Vec<Row>, Failure> {
     let registered = client.describe_cluster().await.doing(failed)?.brokers;
     let features = client.features().await.doing(failed)?;
     let ids = registered.iter().map(|broker| broker.broker_id.0);
-    let missing = BTreeSet::from_iter(ids.filter(|id| !features.contains_key(id)));
+    let missing = ids.filter(|id| !features.contains_key(id)).collect_by_insert::<BTreeSet<_>>();
     if !missing.is_empty() {
         notice(&format!(
             "warning: the features of broker {} are unknown: fenced, or no response",
@@ -47,7 +48,8 @@ pub async fn describe(client: &Client) -> Result<Vec<Row>, Failure> {
 }
 
 fn rows(brokers: &BTreeMap<i32, Features>) -> Vec<Row> {
-    let names: BTreeSet<&String> = brokers.values().flat_map(|it| it.supported.keys()).collect();
+    let names: BTreeSet<&String> =
+        brokers.values().flat_map(|it| it.supported.keys()).collect_by_insert();
     let row = |name: &String| {
         let max = |features: &Features| features.supported.get(name).map(|levels| *levels.end());
         let newest = brokers.values().max_by_key(|it| (max(it), it.epoch))?;

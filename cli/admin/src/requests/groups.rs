@@ -7,6 +7,7 @@ use futures_util::{StreamExt, stream};
 use kraft_client::{Answers, Client, ClientError, GroupMember, ListedGroup, StreamsTasks, within};
 use kraft_config::CoordinatorKind;
 use kraft_model::ErrorCode;
+use kraft_model::collect::CollectByInsert;
 use serde::Serialize;
 
 use super::gaps::{Gaps, by_cause, time_for_details};
@@ -96,8 +97,10 @@ pub async fn list(client: &Client) -> Result<Vec<Group>, Failure> {
 async fn list_reachable(client: &Client, gaps: &mut Gaps) -> Result<Vec<Group>, Failure> {
     let kept = ("groups", CoordinatorKind::Group.topic());
     let listed = gaps.listed(client, kept, client.groups_by_broker()).await?;
-    let by_name =
-        BTreeMap::from_iter(listed.into_iter().map(|listed| (listed.group.clone(), listed)));
+    let by_name = listed
+        .into_iter()
+        .map(|listed| (listed.group.clone(), listed))
+        .collect_by_insert::<BTreeMap<_, _>>();
     Ok(by_name.into_values().map(Group::from).collect())
 }
 

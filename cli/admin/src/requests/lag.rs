@@ -7,6 +7,7 @@ use kraft_client::{
     Answers, Client, ClientError, CommittedOffset, OffsetSpec, PartitionName, ShareOffset,
     TopicMetadata, within,
 };
+use kraft_model::collect::CollectByInsert;
 use serde::Serialize;
 
 use super::gaps::{ELECTION, Gaps, is_deleted, time_for_details};
@@ -67,7 +68,10 @@ pub(crate) async fn stored(
     let shared = shared.buffer_unordered(GROUPS_AT_ONCE).collect::<Answers<_, Partitions>>();
     let (committed, mut all) = tokio::join!(client.offsets_of_groups(groups), shared);
     for (group, offsets) in committed {
-        all.insert(group, offsets.map(|offsets| offsets.into_iter().map(of_group).collect()));
+        all.insert(
+            group,
+            offsets.map(|offsets| offsets.into_iter().map(of_group).collect_by_insert()),
+        );
     }
     all
 }
@@ -78,8 +82,12 @@ pub(super) async fn stored_by_one(
     is_shared: bool,
 ) -> Result<Partitions, ClientError> {
     Ok(match is_shared {
-        true => client.share_offsets(group).await?.into_iter().map(of_share_group).collect(),
-        false => client.committed_offsets(group).await?.into_iter().map(of_group).collect(),
+        true => {
+            client.share_offsets(group).await?.into_iter().map(of_share_group).collect_by_insert()
+        }
+        false => {
+            client.committed_offsets(group).await?.into_iter().map(of_group).collect_by_insert()
+        }
     })
 }
 
@@ -169,7 +177,7 @@ impl Logs {
 
     fn others_in_topics_of(&self, partitions: &Partitions) -> Vec<PartitionName> {
         let mut others = Vec::new();
-        for topic in BTreeSet::from_iter(partitions.keys().map(|(topic, _)| topic)) {
+        for topic in partitions.keys().map(|(topic, _)| topic).collect_by_insert::<BTreeSet<_>>() {
             let indexes = self.indexes.as_ref().and_then(|indexes| indexes.get(topic));
             let names = indexes.into_iter().flatten().map(|&index| (topic.clone(), index));
             others.extend(names.filter(|name| !partitions.contains_key(name)));
@@ -189,7 +197,7 @@ async fn partitions_of(
     let indexes = |topic: TopicMetadata| {
         (topic.name, topic.partitions.iter().map(|partition| partition.index).collect())
     };
-    Ok(described.map(indexes).collect())
+    Ok(described.map(indexes).collect_by_insert())
 }
 
 /// Completes the partitions of all groups with their names, ends and lags, and returns the totals.
@@ -200,7 +208,8 @@ pub(super) async fn add_lags(
     groups: &mut BTreeMap<String, Partitions>,
     gaps: &mut Gaps,
 ) -> BTreeMap<String, TotalLag> {
-    let names = BTreeSet::from_iter(groups.values().flat_map(Partitions::keys).cloned());
+    let names =
+        groups.values().flat_map(Partitions::keys).cloned().collect_by_insert::<BTreeSet<_>>();
     let logs = within(time_for_details(client), Logs::of(client, names, gaps)).await;
     let mut totals = BTreeMap::new();
     for (group, partitions) in groups {

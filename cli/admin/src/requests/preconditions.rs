@@ -8,6 +8,7 @@ use futures_util::future::try_join_all;
 use kraft_client::{Client, ConfigEntry, ResourceKind, within};
 use kraft_model::ErrorCode;
 use kraft_model::access::Operation;
+use kraft_model::collect::CollectByInsert;
 use kraft_output::{Context, Failure, notice, visible};
 
 use super::quorum::is_timeout;
@@ -83,7 +84,7 @@ pub async fn check_plan_permissions(
     check_cluster_permission(client, Operation::Alter, what).await?;
     let throttled =
         plan.partitions.iter().filter(|step| is_throttled && step.added().next().is_some());
-    let mut topics = BTreeSet::from_iter(throttled.map(|step| &step.topic));
+    let mut topics = throttled.map(|step| &step.topic).collect_by_insert::<BTreeSet<&_>>();
     if !topics.is_empty() {
         let permitted = check_cluster_permission(client, Operation::AlterConfigs, what).await;
         permitted.map_err(|failure| failure.next("only the throttle needs AlterConfigs: get that permission, or pass --throttle none"))?;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kraft_client::{Client, ClientError, VoterListener};
+use kraft_model::collect::CollectByInsert;
 use kraft_model::raft::VoterChange;
 use kraft_model::{ErrorCode, ReplicaKey};
 use kraft_storage::VoterEndpoint;
@@ -132,7 +133,7 @@ async fn through_broker(client: &Client) -> Result<Quorum, Failure> {
         let (name, host) = (at.name.to_string(), at.host.to_string());
         Some((node.node_id.0, quorum::address(&VoterEndpoint { name, host, port: at.port })))
     });
-    let endpoints: BTreeMap<i32, String> = endpoints.collect();
+    let endpoints: BTreeMap<i32, String> = endpoints.collect_by_insert();
     let partition = response.topics.into_iter().flat_map(|topic| topic.partitions).next();
     let partition = partition.ok_or_else(|| {
         Failure::new(failed()).because("the broker's response does not contain the quorum")

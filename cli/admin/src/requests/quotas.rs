@@ -2,6 +2,7 @@
 
 use kraft_client::Client;
 use kraft_model::access::stored_address;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::quota::{Entity, EntityFilter, Name, QuotaChange, QuotaKind, Rate};
 use serde::Serialize;
 
@@ -30,7 +31,8 @@ impl Row {
 
 pub async fn list(client: &Client, wanted: &Entity) -> Result<Vec<Row>, Failure> {
     let quotas = client.quotas().await.doing(|| "cannot list the quotas".to_owned())?;
-    let parts = stored(wanted).parts().map(|(of, name)| (of, Some(name.clone()))).collect();
+    let parts =
+        stored(wanted).parts().map(|(of, name)| (of, Some(name.clone()))).collect_by_insert();
     let filter = EntityFilter { parts, is_strict: false };
     let selected = quotas.iter().filter(|(entity, _)| filter.selects(&stored(entity)));
     let rows = selected.flat_map(|(entity, rates)| {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use kraft_client::{Client, ClientError, CommitOffset, OffsetSpec, PartitionName};
 use kraft_model::ErrorCode;
+use kraft_model::collect::CollectByInsert;
 use serde::{Deserialize, Serialize};
 
 use super::gaps::complete;
@@ -78,7 +79,8 @@ pub async fn plan<'a>(client: &Client, wanted: Wanted<'a>) -> Result<Plan<'a>, F
     let before = stored_by_one(client, group, is_known_as_shared).await.doing(failed)?;
     let is_new = existing.is_none() && before.is_empty();
     let partitions = chosen(client, wanted.partitions, &before).await?;
-    let topics = BTreeSet::from_iter(partitions.iter().map(|(topic, _)| topic.as_str()));
+    let topics =
+        partitions.iter().map(|(topic, _)| topic.as_str()).collect_by_insert::<BTreeSet<&_>>();
     client.check_commit(group, &Vec::from_iter(topics)).await.doing(failed)?;
     let resets = new_offsets(client, &partitions, wanted.to, &before).await.doing(failed)?;
     if resets.is_empty() {
@@ -146,7 +148,7 @@ async fn chosen(
         selectors.push(selector.resolved(client).await?);
     }
     if selectors.is_empty() {
-        let topics = BTreeSet::from_iter(before.keys().map(|it| it.0.clone()));
+        let topics = before.keys().map(|it| it.0.clone()).collect_by_insert::<BTreeSet<_>>();
         selectors.extend(topics.into_iter().map(|topic| Selector { topic, index: None }));
     }
     let found =

@@ -10,6 +10,7 @@ use kraft_client::{
 };
 use kraft_model::ErrorCode;
 use kraft_model::access::{AclFilter, Operation, ResourceType};
+use kraft_model::collect::CollectByInsert;
 use serde::Serialize;
 
 use super::configs::Config;
@@ -131,9 +132,13 @@ async fn add_sizes(client: &Client, topics: &mut [TopicDescription]) {
             topic.partitions.iter().map(|it| ((topic.name.clone(), it.partition), it.leader))
         })
     };
-    let names = Vec::from_iter(BTreeSet::from_iter(all().map(|it| it.0)));
-    let disks =
-        Disks::glance(client, BTreeSet::from_iter(all().filter_map(|it| it.1)), Some(&names)).await;
+    let names = Vec::from_iter(all().map(|it| it.0).collect_by_insert::<BTreeSet<_>>());
+    let disks = Disks::glance(
+        client,
+        all().filter_map(|it| it.1).collect_by_insert::<BTreeSet<_>>(),
+        Some(&names),
+    )
+    .await;
     disks.warn_of_silent();
     for topic in topics {
         for it in &mut topic.partitions {
@@ -208,7 +213,7 @@ pub async fn waiting(
         let late: Vec<_> = topic.partitions.iter().filter(is_late).collect();
         let missing =
             late.iter().flat_map(|it| it.replicas.iter().filter(|id| !is_in_sync(it, id)));
-        let replicas = missing.copied().collect();
+        let replicas = missing.copied().collect_by_insert();
         let partitions = late.len();
         (partitions > 0).then_some(Waiting { topic: topic.name, partitions, replicas })
     });

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use kraft_client::{Client, OffsetSpec, PartitionName, TransactionDescription, within};
 use kraft_config::CoordinatorKind;
+use kraft_model::collect::CollectByInsert;
 use serde::Serialize;
 
 use super::gaps::{ELECTION, Gaps, time_for_details};
@@ -102,7 +103,7 @@ pub async fn describe_reachable(
         .into_iter()
         .zip(stable.into_values())
         .map(|((name, end), stable)| (name, end.and_then(|end| Ok((end - stable?).max(0)))));
-    let held_back = gaps.known("the end", held_back.collect());
+    let held_back = gaps.known("the end", held_back.collect_by_insert());
     let described = found.into_iter().map(|found| {
         let written = |name: &PartitionName| {
             let own = producers
@@ -131,7 +132,7 @@ async fn known(
 ) -> Result<BTreeMap<String, TransactionDescription>, Failure> {
     let kept = ("transactions", CoordinatorKind::Transaction.topic());
     let listed = gaps.listed(client, kept, client.transactions_by_broker()).await?;
-    Ok(listed.into_iter().map(|listed| (listed.id.clone(), listed)).collect())
+    Ok(listed.into_iter().map(|listed| (listed.id.clone(), listed)).collect_by_insert())
 }
 
 fn summary(it: TransactionDescription) -> Transaction {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kraft_model::ErrorCode;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::ResourceKind;
 use proto_kafka::messages::describe_configs_request::DescribeConfigsResource;
 use proto_kafka::messages::describe_configs_response::{
@@ -137,9 +138,10 @@ impl Client {
     ) -> Result<BTreeMap<String, Result<Vec<ConfigEntry>, ClientError>>, ClientError> {
         let api = ApiKey::DescribeConfigs;
         let missing = ClientError::Incomplete { api, what: "the topic".to_owned() };
-        let mut configs = BTreeMap::from_iter(
-            topics.iter().map(|name| ((*name).to_owned(), Err(missing.clone()))),
-        );
+        let mut configs = topics
+            .iter()
+            .map(|name| ((*name).to_owned(), Err(missing.clone())))
+            .collect_by_insert::<BTreeMap<_, _>>();
         for result in self.describe_topics(topics, None).await? {
             let own = result
                 .configs

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use kraft_model::ErrorCode;
+use kraft_model::collect::CollectByInsert;
 use proto_kafka::messages::consumer_group_describe_response::{Assignment, DescribedGroup, Member};
 use proto_kafka::messages::{ApiKey, ConsumerGroupDescribeRequest, GroupId};
 
@@ -66,7 +67,7 @@ impl Client {
             let checked = ClientError::check(API, found.error_code, found.error_message.as_deref());
             (found.group_id.to_string(), checked.map(|()| description(found, coordinator)))
         });
-        Ok(answers.collect())
+        Ok(answers.collect_by_insert())
     }
 
     /// `None` unless it is a group of the consumer protocol.
@@ -79,7 +80,7 @@ impl Client {
         Ok(self.consumer_group(group).await?.map(|(_, found)| GroupEpochs {
             group: found.group_epoch,
             target_assignment: found.assignment_epoch,
-            members: found.members.into_iter().map(member).collect(),
+            members: found.members.into_iter().map(member).collect_by_insert(),
         }))
     }
 
@@ -121,7 +122,7 @@ fn description(found: DescribedGroup, coordinator: i32) -> GroupDescription {
 
 fn partitions(assignment: Assignment) -> Partitions {
     let topics = assignment.topic_partitions.into_iter();
-    topics.map(|it| (it.topic_name.to_string(), it.partitions)).collect()
+    topics.map(|it| (it.topic_name.to_string(), it.partitions)).collect_by_insert()
 }
 
 fn described(member: Member) -> GroupMember {

@@ -3,6 +3,7 @@
 //! Brokers tell what a client may do as a field of bits (KIP-430). With one that does not, each check passes.
 
 use kraft_model::ErrorCode;
+use kraft_model::collect::CollectByInsert;
 use proto_kafka::messages::metadata_request::MetadataRequestTopic;
 use proto_kafka::messages::{
     ApiKey, DescribeClusterRequest, DescribeGroupsRequest, GroupId, MetadataRequest,
@@ -70,7 +71,7 @@ impl Client {
             let version =
                 connection.version(ApiKey::DescribeGroups).unwrap_or(0).min(*GROUP_VERSIONS.end());
             if !GROUP_VERSIONS.contains(&version) {
-                return Ok(groups.iter().map(|group| (group.clone(), Ok(()))).collect());
+                return Ok(groups.iter().map(|group| (group.clone(), Ok(()))).collect_by_insert());
             }
             let request = DescribeGroupsRequest::default()
                 .with_groups(groups.iter().map(|group| GroupId(text(group))).collect())
@@ -84,7 +85,7 @@ impl Client {
                     refuse_if(is_denied, api, ErrorCode::GroupAuthorizationFailed),
                 )
             });
-            Ok(answers.collect())
+            Ok(answers.collect_by_insert())
         })
         .await
     }

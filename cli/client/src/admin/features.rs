@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::FeatureUpdate;
 use proto_kafka::messages::update_features_request::FeatureUpdateKey;
 use proto_kafka::messages::{ApiKey, UpdateFeaturesRequest};
@@ -31,13 +32,14 @@ impl Client {
         let connection = self.any().await?;
         if !connection.version(ApiKey::ApiVersions).is_ok_and(|last| last >= VERSION_WITH_FEATURES)
         {
-            let apis = connection.supported().map(|(key, _, last)| (key, last)).collect();
+            let apis = connection.supported().map(|(key, _, last)| (key, last)).collect_by_insert();
             return Ok(Introduction { cluster_id, apis, features: Features::default() });
         }
         // A connection begins with version 3, in which Kafka omits the features that have a level 0.
         let response = self.call_any(&api_versions_request()).await?;
         ClientError::check(ApiKey::ApiVersions, response.error_code, None)?;
-        let apis = response.api_keys.iter().map(|api| (api.api_key, api.max_version)).collect();
+        let apis =
+            response.api_keys.iter().map(|api| (api.api_key, api.max_version)).collect_by_insert();
         Ok(Introduction { cluster_id, apis, features: response.into() })
     }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use kraft_model::ErrorCode;
+use kraft_model::collect::{CollectByInsert, IndirectSort};
 use proto_kafka::messages::describe_groups_response::DescribedGroup;
 use proto_kafka::messages::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
@@ -87,7 +88,7 @@ impl Client {
         for listed in self.groups_by_broker().await?.into_values() {
             groups.extend(listed?);
         }
-        groups.sort_by(|one, other| one.group.cmp(&other.group));
+        groups.indirect_sort_by(|one, other| one.group.cmp(&other.group));
         // A group may have moved from one broker to the next meanwhile.
         groups.dedup_by(|one, other| one.group == other.group);
         Ok(groups)
@@ -193,7 +194,11 @@ impl Client {
             async |connection, _, groups| self.fetch_offsets(connection, groups).await,
         );
         let plain = |offsets: WithEpochs| offsets.into_iter().map(|(offset, _)| offset).collect();
-        found.await.into_iter().map(|(group, offsets)| (group, offsets.map(plain))).collect()
+        found
+            .await
+            .into_iter()
+            .map(|(group, offsets)| (group, offsets.map(plain)))
+            .collect_by_insert()
     }
 
     async fn fetch_offsets(
@@ -212,7 +217,7 @@ impl Client {
                 response.topics.into_iter().flat_map(of_topic).collect::<Result<WithEpochs, _>>()
             };
             let found = together(ids.into_iter().map(fetch).collect()).await;
-            return Ok(groups.iter().cloned().zip(found).collect());
+            return Ok(groups.iter().cloned().zip(found).collect_by_insert());
         }
         let wanted = |id| OffsetFetchRequestGroup::default().with_group_id(id).with_topics(None);
         let request =
@@ -222,7 +227,7 @@ impl Client {
                 .and_then(|()| found.topics.into_iter().flat_map(of_topics).collect());
             (found.group_id.to_string(), offsets)
         });
-        Ok(answers.collect())
+        Ok(answers.collect_by_insert())
     }
 
     /// Deletes committed offsets. Returns each partition with its error code.

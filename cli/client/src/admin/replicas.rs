@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use kraft_model::collect::CollectByInsert;
 use proto_kafka::messages::describe_topic_partitions_request::{Cursor, TopicRequest};
 use proto_kafka::messages::{
     ApiKey, BrokerId, DescribeTopicPartitionsRequest, ListPartitionReassignmentsRequest,
@@ -75,7 +76,7 @@ impl Client {
                     )
                 })
             });
-            Ok(moving.collect())
+            Ok(moving.collect_by_insert())
         })
         .await
     }

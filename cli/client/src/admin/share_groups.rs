@@ -2,6 +2,7 @@
 
 use kraft_messages::{DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup};
 use kraft_model::ErrorCode;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::share::Standing;
 use proto_kafka::messages::alter_share_group_offsets_request::{
     AlterShareGroupOffsetsRequestPartition as AlteredPartition,
@@ -71,7 +72,7 @@ impl Client {
                     has_joined: true,
                     assignment: topics
                         .map(|it| (it.topic_name.to_string(), it.partitions))
-                        .collect(),
+                        .collect_by_insert(),
                 }
             });
             Ok(Some(GroupDescription {

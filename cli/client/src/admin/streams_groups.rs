@@ -6,6 +6,7 @@ use kraft_messages::StreamsGroupDescribeRequest;
 use kraft_messages::streams_group_describe_response::{
     DescribedGroup, Member, Subtopology, TaskIds,
 };
+use kraft_model::collect::CollectByInsert;
 use proto_kafka::messages::{ApiKey, GroupId};
 use proto_kafka::protocol::Request;
 
@@ -53,7 +54,7 @@ impl Client {
                 [it.active_tasks, it.standby_tasks, it.warmup_tasks].map(names);
             (member_id.to_string(), StreamsTasks { active, standby, warmup })
         };
-        Ok(members.map(tasks).collect())
+        Ok(members.map(tasks).collect_by_insert())
     }
 
     /// With the id of its coordinator.

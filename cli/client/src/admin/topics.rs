@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use kraft_model::ErrorCode;
 use kraft_model::access::Operation;
+use kraft_model::collect::CollectByInsert;
 use proto_kafka::messages::create_partitions_request::{
     CreatePartitionsAssignment, CreatePartitionsTopic,
 };
@@ -107,7 +108,7 @@ impl Client {
                 configs.filter_map(|key| Some((key.name.to_string(), key.value?.to_string())));
             Ok(CreatedTopic {
                 replication_factor: Some(result.replication_factor).filter(|&factor| factor > 0),
-                configs: configs.collect(),
+                configs: configs.collect_by_insert(),
             })
         })
         .await

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use kraft_model::collect::IndirectSort;
 use proto_kafka::messages::describe_producers_request::TopicRequest;
 use proto_kafka::messages::describe_producers_response::PartitionResponse;
 use proto_kafka::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
@@ -56,7 +57,7 @@ impl Client {
         for listed in self.transactions_by_broker().await?.into_values() {
             transactions.extend(listed?);
         }
-        transactions.sort_by(|one, other| one.id.cmp(&other.id));
+        transactions.indirect_sort_by(|one, other| one.id.cmp(&other.id));
         // An id may have moved from one broker to the next meanwhile.
         transactions.dedup_by(|one, other| one.id == other.id);
         Ok(transactions)

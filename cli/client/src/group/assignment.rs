@@ -5,6 +5,7 @@ use crate::fields::{text, topic_name};
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
+use kraft_model::collect::CollectByInsert;
 use proto_kafka::messages::consumer_protocol_assignment::TopicPartition;
 use proto_kafka::messages::{ConsumerProtocolAssignment, ConsumerProtocolSubscription};
 use proto_kafka::protocol::{Decodable, Encodable};
@@ -54,7 +55,7 @@ pub(super) fn assignment(partitions: &Partitions) -> Bytes {
 pub(crate) fn assigned(assignment: &Bytes) -> Partitions {
     let read = decoded::<ConsumerProtocolAssignment>(assignment);
     let topics = read.into_iter().flat_map(|it| it.assigned_partitions);
-    topics.map(|it| (it.topic.to_string(), it.partitions)).collect()
+    topics.map(|it| (it.topic.to_string(), it.partitions)).collect_by_insert()
 }
 
 /// Kafka's range assignor: each topic's partitions in equal runs over the members that want it, in the order of their
@@ -64,8 +65,8 @@ pub(super) fn range(
     partitions: &BTreeMap<String, usize>,
 ) -> BTreeMap<String, Partitions> {
     let mut assigned: BTreeMap<String, Partitions> =
-        members.keys().map(|member| (member.clone(), Partitions::new())).collect();
-    let topics: BTreeSet<&String> = members.values().flatten().collect();
+        members.keys().map(|member| (member.clone(), Partitions::new())).collect_by_insert();
+    let topics: BTreeSet<&String> = members.values().flatten().collect_by_insert();
     for topic in topics {
         let wanting: Vec<_> = members.iter().filter(|(_, topics)| topics.contains(topic)).collect();
         let count = partitions.get(topic).copied().unwrap_or(0);

@@ -7,6 +7,7 @@ use std::task::Poll;
 use std::time::{Duration, Instant};
 
 use kraft_model::ErrorCode;
+use kraft_model::collect::CollectByInsert;
 
 use super::member::Member;
 use crate::consumer::{Consumer, ConsumerConfig, Fetched, Start};
@@ -126,7 +127,7 @@ impl GroupConsumer {
     pub fn positions(&self) -> Offsets {
         let positions =
             |(topic, consumer): (&String, &Consumer)| (topic.clone(), consumer.positions().clone());
-        self.consumers.iter().map(positions).collect()
+        self.consumers.iter().map(positions).collect_by_insert()
     }
 
     /// Whether everything below `ends` was returned, of the partitions that this member has.

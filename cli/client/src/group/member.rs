@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kraft_model::ErrorCode;
+use kraft_model::collect::CollectByInsert;
 use proto_kafka::messages::join_group_request::JoinGroupRequestProtocol;
 use proto_kafka::messages::leave_group_request::MemberIdentity;
 use proto_kafka::messages::sync_group_request::SyncGroupRequestAssignment;
@@ -145,13 +146,14 @@ impl Member {
         joined: &JoinGroupResponse,
     ) -> Result<Vec<SyncGroupRequestAssignment>, ClientError> {
         let members = joined.members.iter();
-        let members: BTreeMap<String, Vec<String>> =
-            members.map(|it| (it.member_id.to_string(), subscribed(&it.metadata))).collect();
+        let members: BTreeMap<String, Vec<String>> = members
+            .map(|it| (it.member_id.to_string(), subscribed(&it.metadata)))
+            .collect_by_insert();
         let names: Vec<&str> = members.values().flatten().map(String::as_str).collect();
         let topics = self.client.metadata(Some(&names)).await?.topics;
         let counts = topics.into_iter().map(|(name, topic)| (name, topic.partitions.len()));
         let assigned =
-            range(&members, &counts.collect()).into_iter().map(|(member, partitions)| {
+            range(&members, &counts.collect_by_insert()).into_iter().map(|(member, partitions)| {
                 SyncGroupRequestAssignment::default()
                     .with_member_id(text(&member))
                     .with_assignment(assignment(&partitions))

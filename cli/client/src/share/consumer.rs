@@ -5,6 +5,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::time::{Duration, Instant};
 
 use kraft_model::ErrorCode;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::share::{OPEN, Verdict};
 use proto_kafka::messages::{
     ApiKey, GroupId, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse,
@@ -151,8 +152,9 @@ impl ShareConsumer {
             Instant::now() + Duration::from_millis(beat.heartbeat_interval_ms.max(0) as u64);
         if let Some(assignment) = beat.assignment {
             let topics = assignment.topic_partitions.into_iter();
-            self.assigned =
-                topics.map(|it| (it.topic_id, it.partitions.into_iter().collect())).collect();
+            self.assigned = topics
+                .map(|it| (it.topic_id, it.partitions.into_iter().collect_by_insert()))
+                .collect_by_insert();
         }
         let metadata = self
             .client

@@ -2,6 +2,7 @@
 
 use futures_util::future::try_join_all;
 use kraft_formats::moment;
+use kraft_model::collect::CollectByInsert;
 
 use kraft_client::{Client, ClientError, Offsets, Partitions, Start};
 use kraft_output::{Context, Failure, notice};
@@ -81,7 +82,7 @@ pub(super) async fn ends(
         }
         Ok::<_, ClientError>((topic.clone(), ends))
     });
-    Ok(try_join_all(asked).await?.into_iter().collect())
+    Ok(try_join_all(asked).await?.into_iter().collect_by_insert())
 }
 
 #[cfg(test)]

@@ -18,6 +18,7 @@ use kraft_client::{Client, ClientError, ConsumerConfig, Partitions, Start, Topic
 use kraft_formats::lines::{LineFormat, LineWriter};
 use kraft_formats::moment::now_ms;
 use kraft_local::target::{Action, Target};
+use kraft_model::collect::CollectByInsert;
 use kraft_output::{Context, Failure, Format, notice};
 use kraft_records::Record;
 
@@ -251,7 +252,7 @@ impl ConsumeArgs {
         let indexes = |topic: TopicMetadata| {
             (topic.name, topic.partitions.iter().map(|partition| partition.index).collect())
         };
-        let all: Partitions = topics.into_values().filter(matches).map(indexes).collect();
+        let all: Partitions = topics.into_values().filter(matches).map(indexes).collect_by_insert();
         if all.is_empty() && self.has_end() {
             return Err(Failure::new(self.failed()).because(NONE));
         }

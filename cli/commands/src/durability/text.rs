@@ -8,6 +8,7 @@ use kraft_check::durability::{
     SEARCHED_REPLICAS, Settings, Story,
 };
 use kraft_durability::{InternalTopic, Question, flush_setting};
+use kraft_model::collect::CollectByInsert;
 use kraft_model::coordinator::OFFSETS_TOPIC;
 use kraft_model::replica::Acks;
 use kraft_output::{counted, grouped, list, visible};
@@ -56,7 +57,7 @@ pub(super) fn title(Question { settings, partitions, .. }: &Question) -> String 
     if partitions.is_empty() {
         return visible(&parts.join(", "));
     }
-    let topics = some_of(&partitions.keys().collect());
+    let topics = some_of(&partitions.keys().collect_by_insert());
     let count = counted(partitions.values().map(Vec::len).sum(), "partition");
     visible(&format!("{topics} ({count}): {}", parts.join(", ")))
 }
@@ -313,13 +314,14 @@ pub(super) fn verdicts(findings: &Findings) -> Vec<Fact> {
             true => "within the bounds and from a full ISR",
             false => "within the bounds and the warnings, and from a full ISR",
         };
-        verdict(gate, worst, &topics.collect(), limits)
+        verdict(gate, worst, &topics.collect_by_insert(), limits)
     };
     let mut facts = Vec::from_iter(findings.verdicts().into_iter().map(line));
     facts.extend(findings.soundness().map(|worst| {
         let weakest = findings.each.iter().filter(|finding| finding.soundness() == worst);
-        let topics =
-            BTreeSet::from_iter(weakest.flat_map(|finding| finding.question.partitions.keys()));
+        let topics = weakest
+            .flat_map(|finding| finding.question.partitions.keys())
+            .collect_by_insert::<BTreeSet<&_>>();
         let of =
             if topics.is_empty() { String::new() } else { format!(" of {}", some_of(&topics)) };
         match worst {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_admin::placement::named;
 use kraft_durability::{Doubt, Effect, Outage, PartitionOutage};
+use kraft_model::collect::CollectByInsert;
 use kraft_output::{Failure, counted, list, visible};
 use serde_json::{Value, json};
 
@@ -196,7 +197,8 @@ impl Today {
         facts.extend(self.warnings());
         for (gate, worst) in self.verdicts() {
             let weakest = self.asked().filter(|partition| survival(partition, gate) == worst);
-            let topics = BTreeSet::from_iter(weakest.map(|partition| &partition.name.0));
+            let topics =
+                weakest.map(|partition| &partition.name.0).collect_by_insert::<BTreeSet<&_>>();
             facts.push(text::verdict(gate, worst, &topics, "from today's ISRs"));
         }
         facts

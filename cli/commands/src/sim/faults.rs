@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use kraft_model::collect::CollectByInsert;
+
 const POWER_FAILURES: &[&str] = &[
     "power failures",
     "power failures after registrations",
@@ -90,7 +92,7 @@ pub(super) fn left_out(aim: Option<&str>, without: &[String]) -> BTreeSet<&'stat
     let mut kinds: Vec<&str> = of_aim.flat_map(|(_, kinds)| kinds.concat()).collect();
     kinds.extend(without.iter().map(String::as_str));
     let chosen = KINDS.into_iter().filter(|(kind, _)| kinds.contains(kind));
-    chosen.flat_map(|(_, parts)| parts.iter().copied()).collect()
+    chosen.flat_map(|(_, parts)| parts.iter().copied()).collect_by_insert()
 }
 
 /// The name of a part in the report: its kind, if it has one.

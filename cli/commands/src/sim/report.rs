@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::time::Duration;
 
+use kraft_model::collect::CollectByInsert;
 use kraft_output::{grouped, table};
 use serde::Serialize;
 
@@ -56,7 +57,7 @@ impl Violation {
 impl Report {
     pub(super) fn of(runs: Vec<Run>, time: Duration) -> Report {
         let mut sums: BTreeMap<String, u64> =
-            faults::kinds().map(|kind| (kind.into(), 0)).collect();
+            faults::kinds().map(|kind| (kind.into(), 0)).collect_by_insert();
         for (name, count) in runs.iter().flat_map(|run| &run.counts) {
             *sums.entry(faults::reported_as(name).to_owned()).or_default() += count;
         }

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use kraft_admin::access::properties;
 use kraft_local::cluster::Cluster;
+use kraft_model::collect::CollectByInsert;
 use kraft_output::{Context, Failure};
 
 type Properties = BTreeMap<String, String>;
@@ -58,7 +59,7 @@ impl Dialect {
                 let failed = || format!("cannot read {}", file.display());
                 let text = std::fs::read_to_string(&file).doing(failed)?;
                 let pairs = text.lines().filter_map(|line| line.split_once('='));
-                Ok(pairs.map(|(key, value)| (key.to_owned(), value.to_owned())).collect())
+                Ok(pairs.map(|(key, value)| (key.to_owned(), value.to_owned())).collect_by_insert())
             }
         }
     }

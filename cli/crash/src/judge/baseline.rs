@@ -7,6 +7,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kraft_model::collect::CollectByInsert;
+
 use super::fields::Field;
 use super::id::IdRule;
 use super::record::{KEY, Record, by_source, described_source, table_of_source};
@@ -81,7 +83,8 @@ impl Baseline {
         ignored: &[Ignored],
     ) -> Option<Baseline> {
         let mut runs = Vec::from_iter(runs.iter().map(|run| by_source(run)));
-        let names = BTreeSet::from_iter(runs.iter().flat_map(|run| run.keys().copied()));
+        let names =
+            runs.iter().flat_map(|run| run.keys().copied()).collect_by_insert::<BTreeSet<&_>>();
         let mut baseline = Baseline { sources: BTreeMap::new(), uncompared: Vec::new() };
         for source in names {
             let results = runs.iter_mut().map(|run| run.remove(source).unwrap_or_default());

@@ -4,6 +4,8 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use kraft_model::collect::CollectByInsert;
+
 use super::fields::{IdRank, last_name};
 use super::record::{KEY, RESPONSE, Record, TOPIC, by_source, table_of_source};
 use super::run::Run;
@@ -126,7 +128,7 @@ fn best_candidates<'a>(input: &'a [Record], results: &[&'a Record]) -> Vec<Candi
             None => IdRank::of(in_input, first, topic),
         };
         for (&in_result, written) in &of_results {
-            let ids = BTreeSet::from_iter(values.intersection(written).copied());
+            let ids = values.intersection(written).copied().collect_by_insert::<BTreeSet<&_>>();
             // A total of one amount has that amount's value, and is no id.
             let may_be_total =
                 rank == IdRank::Number && last_name(in_input) != last_name(in_result);

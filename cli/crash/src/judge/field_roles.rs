@@ -7,6 +7,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kraft_model::collect::CollectByInsert;
+
 use super::baseline::Ignored;
 use super::fields::last_name;
 use super::id::IdRule;
@@ -195,7 +197,10 @@ fn is_numbering(runs: &[Traced<'_>], name: &str) -> bool {
         return false;
     };
     let is_consecutive = |ids: &BTreeMap<&str, &str>| {
-        let numbers = BTreeSet::from_iter(ids.keys().filter_map(|value| value.parse::<u64>().ok()));
+        let numbers = ids
+            .keys()
+            .filter_map(|value| value.parse::<u64>().ok())
+            .collect_by_insert::<BTreeSet<_>>();
         let span = numbers.last().zip(numbers.first()).map(|(last, first)| last - first);
         numbers.len() == ids.len() && span == Some(ids.len() as u64 - 1)
     };

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
 
+use kraft_model::collect::CollectByInsert;
+
 use super::record::{FIRST_COLUMN, KEY, RESPONSE, Record, Side, by_source, table_of_source};
 use super::run::Run;
 
@@ -85,7 +87,10 @@ impl IdRule {
             let has_ids = |name: &&str| {
                 runs.iter().all(|(sources, ids)| {
                     let rows = sources.get(source).map_or(&[][..], Vec::as_slice);
-                    let values = BTreeSet::from_iter(rows.iter().filter_map(|row| row.field(name)));
+                    let values = rows
+                        .iter()
+                        .filter_map(|row| row.field(name))
+                        .collect_by_insert::<BTreeSet<&_>>();
                     let known = values.iter().filter(|value| ids.contains(**value)).count();
                     if *name == self.in_result.0 {
                         2 * known > values.len()

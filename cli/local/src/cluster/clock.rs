@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use kraft_base::faults::{Compacted, Done, MaintenanceRequest, Orders};
 use kraft_formats::moment::now_ms;
+use kraft_model::collect::CollectByInsert;
 use kraft_output::{Context, Failure, list, notice};
 
 use super::faults::{electable, order};
@@ -85,7 +86,12 @@ pub fn compact(
         Maintenance::begin(dir, cluster, &format!("cannot compact '{topic}'"), limit)?;
     maintenance.brokers(0)?;
     let done = maintenance.run(MaintenanceRequest::Compact(topic.to_owned()), "the compaction")?;
-    Ok(BTreeSet::from_iter(done.into_iter().flat_map(|it| it.compacted)).into_iter().collect())
+    Ok(done
+        .into_iter()
+        .flat_map(|it| it.compacted)
+        .collect_by_insert::<BTreeSet<_>>()
+        .into_iter()
+        .collect())
 }
 
 impl<'a> Maintenance<'a> {
@@ -118,7 +124,7 @@ impl<'a> Maintenance<'a> {
             .iter()
             .map(|node| node.id)
             .filter(|id| matches!(stat(*id), None | Some(Stat::Paused)))
-            .collect())
+            .collect_by_insert())
     }
 
     /// Waits for a controller that can commit. It fences the brokers whose sessions end, and the others learn that.

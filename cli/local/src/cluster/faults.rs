@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use kraft_base::faults::{Orders, not_yet_seen};
 use kraft_base::tap::{Event, append_to};
 use kraft_client::ClientOptions;
+use kraft_model::collect::CollectByInsert;
 use kraft_output::{Context, Failure};
 
 use super::create::lock_directory;
@@ -43,7 +44,7 @@ pub fn order(
     let deadline = Instant::now() + LIMIT;
     loop {
         let state = SupervisorState::load(dir)?;
-        let ids: BTreeSet<i32> = cluster.nodes.iter().map(|node| node.id).collect();
+        let ids: BTreeSet<i32> = cluster.nodes.iter().map(|node| node.id).collect_by_insert();
         let late = not_yet_seen(&place, &ids, orders.generation);
         // Others read the orders when they start, or when they are resumed.
         let runs = |id: &i32| state.node(*id).and_then(NodeState::running);
@@ -93,7 +94,7 @@ pub fn cut_off(orders: &mut Orders, cluster: &Cluster, node: i32, clients: bool)
 /// Those of the `running` voters that reach a majority of all `voters` in spite of the cuts.
 pub(super) fn electable(orders: &Orders, running: &[i32], voters: usize) -> BTreeSet<i32> {
     let reached = |id: i32| running.iter().filter(|other| !orders.cuts(id, **other)).count();
-    running.iter().copied().filter(|id| 2 * reached(*id) > voters).collect()
+    running.iter().copied().filter(|id| 2 * reached(*id) > voters).collect_by_insert()
 }
 
 /// Lets a client ask the brokers with the fewest cuts first. One that is cut off answers with old metadata.

@@ -6,6 +6,7 @@ use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::time::{Duration, Instant};
 
+use kraft_model::collect::CollectByInsert;
 use kraft_output::Failure;
 
 use super::port_owner::TakenPort;
@@ -38,7 +39,7 @@ pub struct Ports {
 impl Ports {
     /// Never these, also while they are free.
     pub fn apart_from(taken: impl Iterator<Item = u16>) -> Ports {
-        Ports { taken: taken.collect(), claims: VecDeque::new() }
+        Ports { taken: taken.collect_by_insert(), claims: VecDeque::new() }
     }
 
     /// From now on, never these either.

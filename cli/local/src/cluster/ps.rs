@@ -9,6 +9,8 @@ use std::process::Command;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use kraft_model::collect::CollectByInsert;
+
 const PROGRAM: &str = "/bin/ps";
 
 /// How long an answer is used. The system does not reuse a pid so soon.
@@ -60,8 +62,10 @@ fn ask(program: &str, pids: &str) -> Result<BTreeMap<i32, Seen>, String> {
     // All users must get the same text, and Ctrl-C must not make a process look dead.
     ps.env_clear().env("LC_ALL", "C").env("TZ", "UTC0").process_group(0);
     let output = ps.output().map_err(|error| format!("cannot run {program}: {error}"))?;
-    let processes =
-        BTreeMap::from_iter(String::from_utf8_lossy(&output.stdout).lines().filter_map(parse));
+    let processes = String::from_utf8_lossy(&output.stdout)
+        .lines()
+        .filter_map(parse)
+        .collect_by_insert::<BTreeMap<_, _>>();
     if processes.is_empty() && !output.status.success() {
         let said = String::from_utf8_lossy(&output.stderr);
         return Err(format!("{program} has failed ({}) {said}", output.status).trim().to_owned());

@@ -13,6 +13,7 @@ use std::{env, fs, process};
 use kraft_admin::access::keys::{Properties, REGISTRY_KEY, SERVERS_KEY, merged};
 use kraft_admin::access::{properties, resolved_value};
 use kraft_admin::protection::{self, Level};
+use kraft_model::collect::CollectByInsert;
 use kraft_output::{Context, Failure, notice, visible};
 
 use crate::quoting::quoted;
@@ -51,7 +52,7 @@ impl Profile {
 }
 
 pub fn names() -> Result<BTreeSet<String>, Failure> {
-    Ok(lines()?.into_keys().chain(names_of_files()).collect())
+    Ok(lines()?.into_keys().chain(names_of_files()).collect_by_insert())
 }
 
 pub(super) fn names_of_files() -> Vec<String> {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::{NodeId, TopicPartition};
 use kraft_storage::{
     DataView, Depth, PartitionOffsets, StorageError, find_replica, is_intact, read_high_watermarks,
@@ -55,7 +56,7 @@ impl<'a> BrokerDirs<'a> {
 pub(super) fn brokers<'a>(local: ClusterRef<'a>, running: &[i32]) -> Brokers<'a> {
     let broker =
         |node: &'a Node| (NodeId(node.id), BrokerDirs::of(local, node, running.contains(&node.id)));
-    local.cluster.brokers().map(broker).collect()
+    local.cluster.brokers().map(broker).collect_by_insert()
 }
 
 /// The replica on one node, or why it cannot be checked.

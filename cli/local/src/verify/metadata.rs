@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use kraft_model::Offset;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::invariant::metadata::{IMAGE, PROGRESS};
 use kraft_model::invariant::quorum::snapshot_is_committed;
 use kraft_model::invariant::steps::Steps;
@@ -60,7 +61,7 @@ impl<'a> Prefix<'a> {
             let written = RecordBatch::read_header(&batch.records.bytes).ok()?.max_timestamp;
             Some((batch.head.end, (written, batch.head.epoch)))
         };
-        self.batches.iter().filter_map(head).collect()
+        self.batches.iter().filter_map(head).collect_by_insert()
     }
 
     /// Replays the records. Calls `visit` with each image and the records that led to it, and returns the last image.

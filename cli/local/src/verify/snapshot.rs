@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use kraft_admin::quorum;
 use kraft_base::quorum_view::{QuorumView, VoterView};
 use kraft_config::Directories;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::Image;
 use kraft_model::raft::{SnapshotId, StoredState};
 use kraft_model::{Epoch, NodeId, Offset, ReplicaKey};
@@ -128,7 +129,7 @@ async fn ask(local: ClusterRef<'_>, running: &[&Node]) -> Answers {
         let dir = dirs(local, node).ok()?.metadata_log_dir.join(METADATA_LOG);
         Some((node.id, read_quorum_state(&dir).ok()?))
     });
-    let states: BTreeMap<i32, StoredState> = states.collect();
+    let states: BTreeMap<i32, StoredState> = states.collect_by_insert();
     let has_controller = running.iter().any(|node| node.controller_port.is_some());
     let known = has_controller.then(|| {
         let why = "the running controllers know no leader of the quorum";

@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use kraft_admin::access::Access;
 use kraft_client::{Client, ClientOptions};
+use kraft_model::collect::CollectByInsert;
 use kraft_model::invariant::replica::electable;
 use kraft_model::metadata::Image;
 use kraft_model::{ErrorCode, NodeId, Offset, TopicPartition};
@@ -68,7 +69,7 @@ async fn ask(
         Ok(answers) => answers,
         Err(error) => {
             let why = format!("its leader, node {leader}, did not respond: {error}");
-            return partitions.iter().map(|id| (*id, Err(why.clone()))).collect();
+            return partitions.iter().map(|id| (*id, Err(why.clone()))).collect_by_insert();
         }
     };
     let answer = |id: &TopicPartition| {
@@ -80,5 +81,5 @@ async fn ask(
         });
         Some((*id, found))
     };
-    partitions.iter().filter_map(answer).collect()
+    partitions.iter().filter_map(answer).collect_by_insert()
 }

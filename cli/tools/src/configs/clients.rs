@@ -3,6 +3,7 @@
 use kraft_admin::requests::users::ITERATIONS;
 use kraft_client::{Client, ScramMechanism, Secret};
 use kraft_model::ErrorCode;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::quota::{Entity, EntityFilter, EntityType, Name, QuotaChange, QuotaKind, Rate};
 use kraft_output::{line, visible};
 
@@ -21,7 +22,7 @@ fn entity_type(kind: Kind) -> EntityType {
 pub(super) async fn describe(client: &Client, parts: &[Part]) -> Result<(), Fault> {
     let name = |name: &String| Name::new(Some(name.as_str()).filter(|name| !name.is_empty()));
     let wanted = parts.iter().map(|(kind, given)| (entity_type(*kind), given.as_ref().map(name)));
-    let filter = EntityFilter { parts: wanted.collect(), is_strict: true };
+    let filter = EntityFilter { parts: wanted.collect_by_insert(), is_strict: true };
     for (entity, rates) in client.quotas().await?.iter().filter(|(it, _)| filter.selects(it)) {
         let parts = entity.parts().map(|(of, name)| {
             let of = if of == EntityType::User { "user-principal" } else { of.name() };

@@ -10,6 +10,7 @@ use std::path::PathBuf;
 use clap::{ArgAction, ArgMatches, ValueEnum};
 use kraft_admin::block_on;
 use kraft_client::Client;
+use kraft_model::collect::CollectByInsert;
 use kraft_output::{Failure, line, visible};
 
 use super::connect::Cluster;
@@ -164,7 +165,7 @@ impl Args {
         let places = |option| places.indices_of(option).into_iter().flatten();
         let defaults = places("entity_default").zip(&self.entity_default);
         let names: BTreeMap<_, _> =
-            places("entity_name").zip(&self.entity_name).chain(defaults).collect();
+            places("entity_name").zip(&self.entity_name).chain(defaults).collect_by_insert();
         let mut names = names.into_values().cloned();
         let mut parts: Vec<Part> =
             self.entity_type.iter().map(|kind| (*kind, names.next())).collect();

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use kraft_client::{AlterOp, Client, ClientError, ConfigEntry, ResourceKind, Synonym};
 use kraft_model::ErrorCode;
+use kraft_model::collect::CollectByInsert;
 use kraft_output::{line, visible};
 
 use super::{Changes, Kind};
@@ -107,7 +108,7 @@ async fn names(
                 result => result?,
             };
             let groups = client.groups().await?.into_iter().map(|listed| listed.group);
-            groups.chain(configured).collect::<BTreeSet<_>>().into_iter().collect()
+            groups.chain(configured).collect_by_insert::<BTreeSet<_>>().into_iter().collect()
         }
         _ => {
             let brokers = client.metadata(Some(&[])).await?.brokers;

@@ -7,6 +7,7 @@ use kraft_client::{
     ApiKey, Client, ClientError, GroupDescription, GroupMember, Partitions, is_unknown_topic,
 };
 use kraft_model::ErrorCode;
+use kraft_model::collect::CollectByInsert;
 use kraft_output::{line, or_dash};
 
 use super::{Args, warn};
@@ -69,8 +70,9 @@ impl Args {
         group: &GroupDescription,
     ) -> Result<Option<String>, ClientError> {
         let committed = client.committed_offsets_with_epochs(&group.group).await?.into_iter();
-        let committed: BTreeMap<_, _> =
-            committed.map(|(it, epoch)| ((it.topic, it.partition), (it.offset, epoch))).collect();
+        let committed: BTreeMap<_, _> = committed
+            .map(|(it, epoch)| ((it.topic, it.partition), (it.offset, epoch)))
+            .collect_by_insert();
         let mut members: Vec<&GroupMember> = group.members.iter().collect();
         members.sort_by_key(|member| Reverse(places(&member.assignment).len()));
         let owned = members

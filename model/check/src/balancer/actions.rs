@@ -1,5 +1,6 @@
 //! The actions of the model.
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::inline::Nodes;
 use kraft_model::metadata::{
     AlterPartition, BalancerSettings, Brokers, Event, IsrProposal, LogSize, Notice, Partition,
@@ -133,7 +134,8 @@ impl State {
     }
 
     fn note_drained(&mut self) {
-        self.drained = self.capacities.keys().copied().filter(|&id| self.is_emptied(id)).collect();
+        self.drained =
+            self.capacities.keys().copied().filter(|&id| self.is_emptied(id)).collect_by_insert();
     }
 
     /// P11: a move that has changed a disk outdates all reports.

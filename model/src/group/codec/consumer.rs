@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::streams;
 use crate::codec::{Malformed, Reader, Writer};
+use crate::collect::CollectByInsert;
 use crate::group::consumer::{
     AssignmentEpoch, ClassicMember, ConsumerRecord, Current, GroupEpoch, MemberPhase, Partitions,
     ResolvedPattern, Subscriber,
@@ -105,46 +106,47 @@ pub(super) fn read(
     let group = key.text()?;
     let mut value = versioned(value)?;
     let value = value.as_mut();
-    let record =
-        match kind {
-            EPOCH => {
-                let epoch = value.map(|value| read_epoch(value, TOPICS_DIGEST)).transpose()?;
-                ConsumerRecord::Epoch(epoch.map(|(epoch, digest)| GroupEpoch {
+    let record = match kind {
+        EPOCH => {
+            let epoch = value.map(|value| read_epoch(value, TOPICS_DIGEST)).transpose()?;
+            ConsumerRecord::Epoch(
+                epoch.map(|(epoch, digest)| GroupEpoch {
                     epoch,
                     topics: digest.unwrap_or_default(),
-                }))
-            }
-            ASSIGNMENT_EPOCH => {
-                let epoch = value.map(|value| read_epoch(value, ASSIGNMENT_TIME)).transpose()?;
-                let epoch = epoch.map(|(epoch, emptied)| AssignmentEpoch { epoch, emptied });
-                ConsumerRecord::AssignmentEpoch(epoch)
-            }
-            MEMBER => ConsumerRecord::Member {
-                member: key.text()?,
-                subscriber: value.map(read_member).transpose()?,
-            },
-            TARGET => {
-                let member = key.text()?;
-                let partitions = value.map(|value| read_partitions(value, 0)).transpose()?;
-                let partitions = partitions.map(|it| it.into_keys().collect::<Partitions>());
-                ConsumerRecord::Target { member, partitions }
-            }
-            CURRENT => ConsumerRecord::Current {
-                member: key.text()?,
-                current: value.map(read_current).transpose()?,
-            },
-            APPLICATION => {
-                ConsumerRecord::Application(value.map(streams::read_application).transpose()?)
-            }
-            PROCESS => ConsumerRecord::Process {
-                member: key.text()?,
-                process: value.map(streams::read_process).transpose()?,
-            },
-            _ => ConsumerRecord::Pattern {
-                pattern: key.text()?,
-                resolved: value.map(read_pattern).transpose()?,
-            },
-        };
+                }),
+            )
+        }
+        ASSIGNMENT_EPOCH => {
+            let epoch = value.map(|value| read_epoch(value, ASSIGNMENT_TIME)).transpose()?;
+            let epoch = epoch.map(|(epoch, emptied)| AssignmentEpoch { epoch, emptied });
+            ConsumerRecord::AssignmentEpoch(epoch)
+        }
+        MEMBER => ConsumerRecord::Member {
+            member: key.text()?,
+            subscriber: value.map(read_member).transpose()?,
+        },
+        TARGET => {
+            let member = key.text()?;
+            let partitions = value.map(|value| read_partitions(value, 0)).transpose()?;
+            let partitions = partitions.map(|it| it.into_keys().collect_by_insert::<Partitions>());
+            ConsumerRecord::Target { member, partitions }
+        }
+        CURRENT => ConsumerRecord::Current {
+            member: key.text()?,
+            current: value.map(read_current).transpose()?,
+        },
+        APPLICATION => {
+            ConsumerRecord::Application(value.map(streams::read_application).transpose()?)
+        }
+        PROCESS => ConsumerRecord::Process {
+            member: key.text()?,
+            process: value.map(streams::read_process).transpose()?,
+        },
+        _ => ConsumerRecord::Pattern {
+            pattern: key.text()?,
+            resolved: value.map(read_pattern).transpose()?,
+        },
+    };
     Ok(Some((group, record)))
 }
 

@@ -1,6 +1,7 @@
 //! The assignor `range`: each member gets neighbouring partitions.
 
 use crate::TopicPartition;
+use crate::collect::IndirectSort;
 
 use super::candidate::{Candidate, by_topic};
 use super::record::Partitions;
@@ -11,7 +12,7 @@ use super::record::Partitions;
 pub(super) fn assign(candidates: &[Candidate<'_>]) -> Vec<Partitions> {
     let mut targets = vec![Partitions::new(); candidates.len()];
     for (topic, (partitions, mut subscribers)) in by_topic(candidates) {
-        subscribers.sort_by_key(|&place| {
+        subscribers.indirect_sort_by_key(|&place| {
             let Candidate { id, instance, .. } = candidates[place];
             (instance.is_none(), instance, id)
         });

@@ -6,6 +6,7 @@ use super::layout::Layout;
 use super::task::Task;
 use super::topology::Application;
 use crate::TopicPartition;
+use crate::collect::IndirectSort;
 use crate::group::consumer::{ConsumerGroup, Partitions, Topics};
 
 pub fn assign(
@@ -58,7 +59,7 @@ impl<'a> Table<'a> {
         let members = self.targets.len().max(1);
         let (each, mut spare) = (open.len() / members, open.len() % members);
         // A member that has too many keeps some of each subtopology.
-        open.sort_by_key(|task| task.partition);
+        open.indirect_sort_by_key(|task| task.partition);
         for was_standby in [false, true] {
             open.retain(|&task| {
                 let most = each + usize::from(spare > 0);

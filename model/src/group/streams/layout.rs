@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::topology::{InternalTopic, Subtopology, Topology};
-use crate::collect::CollectByInsert;
+use crate::collect::{CollectByInsert, IndirectSort};
 use crate::group::consumer::Topics;
 
 /// Why a group has no tasks.
@@ -58,7 +58,10 @@ impl<'a> Layout<'a> {
     /// The layout that follows from the source topics.
     pub(super) fn planned(topology: &'a Topology, topics: &Topics) -> Result<Layout<'a>, Obstacle> {
         let sources = topology.subtopologies.iter().flat_map(|it| &it.sources);
-        let missing = BTreeSet::from_iter(sources.filter(|it| topics.get(it).is_none()).cloned());
+        let missing = sources
+            .filter(|it| topics.get(it).is_none())
+            .cloned()
+            .collect_by_insert::<BTreeSet<_>>();
         if !missing.is_empty() {
             return Err(Obstacle::MissingSources(missing));
         }
@@ -97,7 +100,7 @@ impl<'a> Layout<'a> {
         }
         let mut open: Vec<&Subtopology> = topology.subtopologies.iter().collect();
         // Kafka Streams numbers its subtopologies from the sources on: "10" comes after "9".
-        open.sort_by_key(|it| it.id.len());
+        open.indirect_sort_by_key(|it| it.id.len());
         while let Some(next) = open.iter().position(|it| layout.tasks(it) > 0) {
             let writer = open.remove(next);
             let tasks = layout.tasks(writer);

@@ -133,7 +133,7 @@ pub fn broker_epochs_unique(image: &Image) -> bool {
 
 pub fn directories_unique(image: &Image) -> bool {
     let all = || image.brokers.values().flat_map(|broker| &broker.directories);
-    all().collect::<BTreeSet<_>>().len() == all().count()
+    all().collect_by_insert::<BTreeSet<&_>>().len() == all().count()
 }
 
 pub fn topic_names_one_to_one(image: &Image) -> bool {

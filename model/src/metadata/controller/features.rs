@@ -1,5 +1,6 @@
 //! Which requests the cluster's format level allows (K7), and changes of features (K8).
 
+use crate::collect::IndirectSort;
 use crate::metadata::{
     FORMAT_FEATURE, Feature, FeatureUpdate, FormatLevel, Image, Record, Refusal, Request, Response,
     TRANSACTION_FEATURE,
@@ -65,7 +66,7 @@ impl MetadataService {
     ) -> ControllerResult {
         let mut updates: Vec<&FeatureUpdate> = updates.iter().collect();
         // Other features may need the new format level.
-        updates.sort_by_key(|update| update.name != FORMAT_FEATURE);
+        updates.indirect_sort_by_key(|update| update.name != FORMAT_FEATURE);
         let (mut after, mut records) = (image.clone(), Vec::new());
         for update in updates {
             let FeatureUpdate { name, level, .. } = update.clone();

@@ -31,6 +31,7 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use kraft_model::NodeId;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::time::Skips;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
@@ -225,5 +226,5 @@ pub fn not_yet_seen(dir: &Path, nodes: &BTreeSet<i32>, generation: u64) -> BTree
         let seen = fs::read_to_string(Orders::seen_by(dir, *node)).unwrap_or_default();
         seen.parse::<u64>().is_ok_and(|seen| seen >= generation)
     };
-    nodes.iter().copied().filter(|node| !has_seen(node)).collect()
+    nodes.iter().copied().filter(|node| !has_seen(node)).collect_by_insert()
 }

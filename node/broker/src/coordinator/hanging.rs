@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use futures_util::future::join_all;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::replica::{Marker, Origin, ProducerEntry};
 use kraft_model::transaction::{Producer, Request, Response, hanging};
 use kraft_model::{ErrorCode, ProducerId, TopicPartition};
@@ -51,8 +52,9 @@ impl TransactionCoordinators {
     /// failure the transaction is still open, so the next call has it again.
     pub async fn repeat_lost_commits(&self, open: &[(TopicPartition, ProducerEntry)]) {
         for open in open.chunks(QUESTION_PRODUCERS) {
-            let request =
-                Request::Committed(open.iter().map(|(_, entry)| producer(entry)).collect());
+            let request = Request::Committed(
+                open.iter().map(|(_, entry)| producer(entry)).collect_by_insert(),
+            );
             let mut committed = BTreeSet::new();
             for response in self.ask_all(request).await {
                 if let Some(Response::Committed(producers)) = response {

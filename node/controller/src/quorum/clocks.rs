@@ -11,6 +11,7 @@ use std::time::Duration;
 use actix::Context;
 use kraft_base::cluster_clock::ClusterClock;
 use kraft_base::quorum_view::{QuorumView, VoterView};
+use kraft_model::collect::CollectByInsert;
 use kraft_model::time::{Poll, Time};
 use kraft_model::{NodeId, Offset};
 use kraft_peer::{LinkId, Message};
@@ -57,7 +58,7 @@ impl Clocks {
 impl QuorumActor {
     /// Sends the requests, now and at intervals.
     pub(super) fn compare_clocks(&mut self, context: &mut Context<Self>) {
-        let peers: BTreeSet<NodeId> = self.up.values().map(|up| up.peer).collect();
+        let peers: BTreeSet<NodeId> = self.up.values().map(|up| up.peer).collect_by_insert();
         peers.into_iter().for_each(|peer| self.ask_for_time(peer));
         self.count_clocks();
         self.report_clock();
@@ -139,7 +140,7 @@ impl QuorumActor {
     fn poll_result(&self, is_alone: bool) -> Time {
         let voters = self.quorum.voters().iter().map(|voter| voter.id);
         let brokers = self.committed().active_brokers().map(|broker| broker.id);
-        let others = voters.chain(brokers).filter(|id| *id != self.me.id).collect();
+        let others = voters.chain(brokers).filter(|id| *id != self.me.id).collect_by_insert();
         let time = self.clocks.poll.result(self.clocks.clock.read(), others, is_alone);
         // Before it has replayed a record of its own epoch, a leader does not know all brokers.
         let knows_all = self.replayed_epoch == self.quorum.epoch();

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use actix::Context;
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION, parse_bool};
 use kraft_model::metadata::{
     ControllerDefaults, Effect, Endpoint, Event, Fenced, Image, Request, RequestId, Timer,
@@ -110,7 +111,7 @@ impl QuorumActor {
         let brokers = self.committed().brokers.values();
         let reached =
             brokers.filter_map(|broker| Some((broker.id, self.address_among(&broker.endpoints)?)));
-        self.links.know_brokers(reached.collect());
+        self.links.know_brokers(reached.collect_by_insert());
     }
 
     /// Where this node reaches the broker with these endpoints. A node that is only a controller seldom has

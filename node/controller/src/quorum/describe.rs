@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use kraft_base::quorum_view::{QuorumView, VoterView};
+use kraft_model::collect::IndirectSort;
 use kraft_model::log::Log;
 use kraft_model::raft::Fetch;
 use kraft_model::{DirectoryId, NodeId, Offset, ReplicaKey};
@@ -56,7 +57,7 @@ impl QuorumActor {
         let leads = self.quorum.is_leader();
         let mut voters: Vec<VoterView> =
             self.quorum.voters().iter().map(|key| self.replica_view(*key, leads)).collect();
-        voters.sort_by_key(|voter| voter.id);
+        voters.indirect_sort_by_key(|voter| voter.id);
         let recent = now_ms() - OBSERVER_TIME_MS;
         let observers = self.progress.replicas.iter();
         let observers = observers.filter(|(_, seen)| leads && seen.last_fetch_ms >= recent);

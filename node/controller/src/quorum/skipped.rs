@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::log::{Extent, Log};
 use kraft_model::metadata::{Image, Record};
 use kraft_model::raft::RaftLog;
@@ -41,7 +42,7 @@ impl OwnCopy {
     /// The topics of this copy that `snapshot` lacks. None if the snapshot may not continue this copy: it is restored
     /// from a backup, or lacks this broker's last registration, as that of controllers with new disks would.
     pub(super) fn deleted_in(&self, snapshot: &Image) -> Vec<TopicId> {
-        let mut topics: BTreeSet<TopicId> = self.image.topics.keys().copied().collect();
+        let mut topics: BTreeSet<TopicId> = self.image.topics.keys().copied().collect_by_insert();
         let mut process = self.image.broker(self.me).map(|broker| broker.incarnation);
         let batches = self.unreplayed.iter().flat_map(split);
         for record in batches.filter_map(|batch| record::decode_batch(&batch).ok()).flatten() {

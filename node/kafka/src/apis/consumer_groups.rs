@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::group::{
     Beat, ConsumerGroupDescription, ConsumerHeartbeat, DescribedConsumer, GroupKind, Partitions,
     Unresolved,
@@ -84,7 +85,7 @@ async fn beat(request: ConsumerGroupHeartbeatRequest, call: &Call) -> Result<Bea
         let topic = topic_id(it.topic_id);
         it.partitions.iter().map(move |&partition| TopicPartition { topic, partition })
     });
-    let owned: Partitions = owned.collect();
+    let owned: Partitions = owned.collect_by_insert();
     let topics = request.subscribed_topic_names.as_ref();
     let heartbeat = ConsumerHeartbeat {
         accepted: call.connection_number(),

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use kraft_model::ErrorCode;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::{FeatureUpdate, Refusal};
 use proto_kafka::messages::update_features_request::FeatureUpdateKey;
 use proto_kafka::messages::update_features_response::UpdatableFeatureResult;
@@ -25,7 +26,7 @@ impl Api for UpdateFeaturesRequest {
     async fn answer(self, call: &Call) -> UpdateFeaturesResponse {
         // As in Kafka, the last update of a feature counts.
         let last: BTreeMap<&str, _> =
-            self.feature_updates.iter().map(|key| (&*key.feature, key)).collect();
+            self.feature_updates.iter().map(|key| (&*key.feature, key)).collect_by_insert();
         // Unlike other changes, this one is made also with a timeout of 0.
         let timeout = timeout(self.timeout_ms.max(1));
         let updated = async {

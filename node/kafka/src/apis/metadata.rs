@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use kraft_base::limits::AUTO_CREATION_ENDS;
 use kraft_base::schemas_topic::schemas_topic;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::{Broker, NewTopic, Partition, Topic};
 use kraft_model::schemas::SCHEMAS_TOPIC;
 use kraft_model::{ErrorCode, TopicId};
@@ -146,7 +147,7 @@ async fn create_missing(
         // The topics of coordinators have another form than those of clients.
         .filter(|name| is_missing(name) && !is_internal(name) && check_topic_name(name).is_ok())
         .take(AUTO_CREATE_TOPICS)
-        .collect();
+        .collect_by_insert();
     let mut errors = BTreeMap::new();
     let mut topics = Vec::new();
     for name in missing {

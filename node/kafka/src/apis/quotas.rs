@@ -2,6 +2,7 @@
 
 use kraft_model::ErrorCode;
 use kraft_model::access::stored_address;
+use kraft_model::collect::IndirectSort;
 use kraft_model::metadata::Refusal;
 use kraft_model::quota::{
     Entity, EntityFilter, EntityType, Name, QuotaChange, QuotaKind, Rate, Rates,
@@ -101,7 +102,7 @@ impl Api for AlterClientQuotasRequest {
         let results = results.unwrap_or_else(|refusal| vec![Err(refusal); self.entries.len()]);
         let entries = self.entries.into_iter().zip(results).map(|(mut entry, result)| {
             // Kafka's order, which the tests of some clients expect.
-            entry.entity.sort_by(|one, other| one.entity_type.cmp(&other.entity_type));
+            entry.entity.indirect_sort_by(|one, other| one.entity_type.cmp(&other.entity_type));
             let parts = entry.entity.into_iter().map(|part| {
                 altered::EntityData::default()
                     .with_entity_type(part.entity_type)

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::inline::Nodes;
 use kraft_model::limits::MAX_REPLICAS;
 use kraft_model::metadata::{Partition, ReassignPartition, Refusal, Topic};
@@ -51,7 +52,7 @@ impl Api for AlterPartitionReassignmentsRequest {
         let asked = granted.with(asked.into_values().collect());
         let results = call.reassign_partitions(asked, timeout(self.timeout_ms)).await;
         let results: BTreeMap<_, _> = match results {
-            Ok(results) => results.into_iter().collect(),
+            Ok(results) => results.into_iter().collect_by_insert(),
             Err(refusal) => {
                 let (error, message) = refused(&refusal);
                 return all_refused(&self, error, message);

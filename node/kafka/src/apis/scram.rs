@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::{Refusal, ScramCredential, ScramMechanism, UserChange};
 use kraft_model::{ErrorCode, Secret};
 use kraft_sasl::scram;
@@ -60,7 +61,7 @@ impl Api for DescribeUserScramCredentialsRequest {
                 seen.into_iter().map(described).collect()
             }
             None => {
-                let users: BTreeSet<&str> = cluster.users(granted).collect();
+                let users: BTreeSet<&str> = cluster.users(granted).collect_by_insert();
                 users
                     .iter()
                     .map(|user| described(user, cluster.credentials(granted, user)))
@@ -132,7 +133,8 @@ impl Api for AlterUserScramCredentialsRequest {
                 let mut results: Vec<_> =
                     invalid.map(|(user, why)| result(user, &Err(why.clone()))).collect();
                 let valid: Vec<_> = users.values().flatten().flatten().cloned().collect();
-                let names: BTreeSet<_> = valid.iter().map(|change| change.user.clone()).collect();
+                let names: BTreeSet<_> =
+                    valid.iter().map(|change| change.user.clone()).collect_by_insert();
                 match call.alter_users(granted.with(valid)).await {
                     Ok(altered) => {
                         results.extend(altered.iter().map(|(user, it)| result(user, it)))

@@ -6,6 +6,7 @@ use kraft_base::limits::WAITING_ITEM_BYTES;
 use kraft_base::limits::budget::Taken;
 use kraft_base::partitions::FileRanges;
 use kraft_base::shares::Delivery;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::Refusal;
 use kraft_model::quota::QuotaKind;
 use kraft_model::share::{CLOSE, OPEN, Want};
@@ -151,7 +152,12 @@ fn respond(
 ) -> (ShareFetchResponse, Vec<Taken>) {
     let (mut topics, mut leaders) = (BTreeMap::<TopicId, Vec<_>>::new(), Leaders::default());
     let mut memory = Vec::new();
-    for id in BTreeSet::from_iter(acknowledged.keys().chain(acquired.keys()).copied().chain(listed))
+    for id in acknowledged
+        .keys()
+        .chain(acquired.keys())
+        .copied()
+        .chain(listed)
+        .collect_by_insert::<BTreeSet<_>>()
     {
         let (delivery, refusal) =
             (acquired.remove(&id).transpose(), acknowledged.get(&id).and_then(|it| it.err()));

@@ -1,6 +1,7 @@
 //! ShareGroupHeartbeat and ShareGroupDescribe (KIP-932).
 
 use kraft_model::ErrorCode;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::group::Beat;
 use kraft_model::group::share::{
     DescribedShareMember, ShareHeartbeat, ShareRequest, ShareResponse,
@@ -70,7 +71,7 @@ async fn beat(request: ShareGroupHeartbeatRequest, call: &Call) -> Result<Beat, 
         rack: request.rack_id.map(|rack| rack.to_string()),
         client_id: call.member_client_id(),
         client_host: call.client_host(),
-        topics: topics.map(|topics| topics.iter().map(|it| it.to_string()).collect()),
+        topics: topics.map(|topics| topics.iter().map(|it| it.to_string()).collect_by_insert()),
     };
     let ShareResponse::Beat(beat) =
         call.share_group(group, ShareRequest::Heartbeat(heartbeat)).await?

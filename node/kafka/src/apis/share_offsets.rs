@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use kraft_base::shares::AtLeader;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::group::share::{ShareOffset, ShareRequest, ShareResponse};
 use kraft_model::metadata::Refusal;
 use kraft_model::share::Standing;
@@ -69,7 +70,7 @@ async fn describe(call: &Call, asked: AskedGroup) -> Result<Vec<DescribedTopic>,
     let topics: Vec<_> = match asked.topics {
         Some(topics) => topics.into_iter().map(|it| (it.topic_name, it.partitions)).collect(),
         None => {
-            let all = by_topic(stored.keys().copied().collect()).into_iter();
+            let all = by_topic(stored.keys().copied().collect_by_insert()).into_iter();
             let name =
                 |id| Some(topic_name(&cluster.topic_by_id(Operation::Describe, id).ok()?.name));
             all.filter_map(|(id, partitions)| Some((name(id)?, partitions))).collect()
@@ -160,7 +161,7 @@ async fn delete(
             .iter()
             .map(|it| cluster.topic(Operation::Read, &it.topic_name).map(|it| it.id)),
     );
-    let forget = ShareRequest::Forget(ids.iter().flatten().copied().collect());
+    let forget = ShareRequest::Forget(ids.iter().flatten().copied().collect_by_insert());
     let ShareResponse::Forgotten(known) = call.share_group(group, forget).await? else {
         return Err(ErrorCode::UnknownServerError.into());
     };

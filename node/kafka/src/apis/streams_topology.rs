@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use kraft_model::ErrorCode;
+use kraft_model::collect::{CollectByInsert, IndirectSort};
 use kraft_model::group::streams::{InternalTopic, Subtopology, Topology};
 use kraft_model::metadata::{NewTopic, Refusal};
 use proto_kafka::messages::TopicName;
@@ -20,7 +21,7 @@ const CREATION_TIME: Duration = Duration::from_secs(2);
 pub(super) fn read(call: &Call, topology: &wire::Topology) -> Result<Topology, Refusal> {
     let mut subtopologies =
         topology.subtopologies.iter().map(subtopology).collect::<Result<Vec<_>, _>>()?;
-    subtopologies.sort_by(|one, other| one.id.cmp(&other.id));
+    subtopologies.indirect_sort_by(|one, other| one.id.cmp(&other.id));
     let topology = Topology { epoch: topology.epoch, subtopologies };
     for name in topology.topics() {
         call.authorize_topic(Operation::Describe, name)?;
@@ -61,12 +62,12 @@ fn internal(topics: &[wire::TopicInfo]) -> Result<Vec<InternalTopic>, Refusal> {
             configs: pairs(&it.topic_configs),
         });
     }
-    all.sort_by(|one, other| one.name.cmp(&other.name));
+    all.indirect_sort_by(|one, other| one.name.cmp(&other.name));
     Ok(all)
 }
 
 pub(super) fn pairs(pairs: &[wire::KeyValue]) -> BTreeMap<String, String> {
-    pairs.iter().map(|it| (it.key.to_string(), it.value.to_string())).collect()
+    pairs.iter().map(|it| (it.key.to_string(), it.value.to_string())).collect_by_insert()
 }
 
 fn name(topic: &TopicName) -> Result<String, Refusal> {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use kraft_model::ErrorCode;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::Partition;
 use proto_kafka::messages::describe_topic_partitions_response::{
     Cursor, DescribeTopicPartitionsResponsePartition, DescribeTopicPartitionsResponseTopic,
@@ -31,9 +32,9 @@ impl Api for DescribeTopicPartitionsRequest {
     async fn answer(self, call: &Call) -> DescribeTopicPartitionsResponse {
         let cluster = call.cluster();
         let mut names: BTreeSet<String> = if self.topics.is_empty() {
-            cluster.topics().map(|topic| topic.name.to_string()).collect()
+            cluster.topics().map(|topic| topic.name.to_string()).collect_by_insert()
         } else {
-            self.topics.iter().map(|topic| topic.name.to_string()).collect()
+            self.topics.iter().map(|topic| topic.name.to_string()).collect_by_insert()
         };
         let mut first_index = 0;
         if let Some(cursor) = &self.cursor {

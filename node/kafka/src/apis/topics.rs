@@ -7,6 +7,7 @@ use kraft_messages::{
     CreatableTopic, CreatableTopicConfig, CreatableTopicResult, CreateTopicsRequest,
     CreateTopicsResponse,
 };
+use kraft_model::collect::IndirectSort;
 use kraft_model::metadata::{
     CreatePartitions, METADATA_TOPIC, NewTopic, Refusal, ResourceKind, TopicCreated,
 };
@@ -117,7 +118,7 @@ fn new_topic(call: &Call, topic: &CreatableTopic) -> Result<Granted<NewTopic>, R
     let granted = call.authorize_new_topic(&topic.name)?;
     check_topic_name(&topic.name)?;
     let mut assignments: Vec<_> = topic.assignments.iter().collect();
-    assignments.sort_by_key(|assignment| assignment.partition_index);
+    assignments.indirect_sort_by_key(|assignment| assignment.partition_index);
     let dense = assignments.iter().zip(0..).all(|(given, index)| given.partition_index == index);
     if !dense {
         let message = "assignments must be for partitions 0, 1, 2 ... without gap or repetition";

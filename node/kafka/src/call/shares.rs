@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kraft_base::shares::{AtLeader, Delivery, Demand, Seated};
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::{Partition, Refusal};
 use kraft_model::quota::QuotaKind;
 use kraft_model::share::{Acknowledgement, SessionRequest, Settings, Want};
@@ -132,7 +133,7 @@ impl Call {
         let results = demand.close().into_iter();
         let deliveries = results
             .map(|(id, result)| (id, result.map_err(|error| self.elsewhere(id, error))))
-            .collect();
+            .collect_by_insert();
         self.observe_acquired(seated, settings, &deliveries);
         deliveries
     }
@@ -157,6 +158,6 @@ impl Call {
     ) -> BTreeMap<TopicPartition, AtLeader> {
         let Some(shares) = self.context.backend.shares() else { return BTreeMap::new() };
         let found = shares.leader.standings(&group, partitions).await;
-        found.into_iter().map(|it| (it.partition, it)).collect()
+        found.into_iter().map(|it| (it.partition, it)).collect_by_insert()
     }
 }

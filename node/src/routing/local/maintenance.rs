@@ -7,6 +7,7 @@ use std::time::Duration;
 use actix::Recipient;
 use kraft_base::faults::{Done, Faults, MaintenanceRequest};
 use kraft_controller::quorum::Input;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::Image;
 use kraft_model::{NodeId, Offset};
 use kraft_protocol::Backend;
@@ -83,7 +84,7 @@ impl Maintenance {
         let brokers: Vec<_> =
             self.images.borrow().brokers.keys().copied().filter(is_unheard).collect();
         let (unheard, (answer, answered)) =
-            (brokers.iter().map(|id| id.0).collect(), oneshot::channel());
+            (brokers.iter().map(|id| id.0).collect_by_insert(), oneshot::channel());
         let before = self.images.borrow().clone();
         self.quorum.send(Input::Skip { brokers, by, answer }).await.ok()?;
         let ending = answered.await.ok()??;

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::io;
 
 use kraft_model::Offset;
+use kraft_model::collect::IndirectSort;
 
 use crate::disk::open_files::FileKind;
 use crate::fs;
@@ -34,7 +35,8 @@ impl SegmentedLog {
         self.drop_compaction_markers(|old| {
             all.iter().any(|new| new.number > old.number && new.overlaps(&(old.base..old.end)))
         });
-        self.compaction_markers.sort_by_key(|marker| (marker.base, Reverse(marker.number)));
+        self.compaction_markers
+            .indirect_sort_by_key(|marker| (marker.base, Reverse(marker.number)));
         let mut outdated = Vec::new();
         for &marker in &self.compaction_markers {
             let below = |offset| bases.partition_point(|base| *base < offset);

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use kraft_model::Offset;
+use kraft_model::collect::CollectByInsert;
 
 use super::Background;
 use super::found::{DirectoryState, OpenError, io_error};
@@ -100,7 +101,7 @@ impl Directory {
             .partition_dirs
             .iter()
             .map(|partition_dir| (partition_dir.key(), partition_dir.id.topic))
-            .collect();
+            .collect_by_insert();
         topics.retain(|(key, topic)| found.get(key) != Some(topic));
         let mut has_written = false;
         for ((name, partition), topic) in topics {
@@ -126,8 +127,9 @@ impl Directory {
     /// Removes and returns the checkpoints of logs that are not in this directory. If they stayed,
     /// they could later look like a lost log, or be used for a new log with the same name.
     pub(super) fn forget_missing(&self, listing: &Listing) -> BTreeMap<Key, OpenState> {
-        self.offsets()
-            .forget_others(&listing.partition_dirs.iter().map(PartitionDir::key).collect())
+        self.offsets().forget_others(
+            &listing.partition_dirs.iter().map(PartitionDir::key).collect_by_insert(),
+        )
     }
 
     /// Whether a missing log with these checkpoints is lost. After a kill it always is, because it

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use kraft_model::TopicPartition;
+use kraft_model::collect::IndirectSort;
 use kraft_model::metadata::METADATA_TOPIC;
 
 use super::found::{OpenError, io_error};
@@ -87,7 +88,7 @@ pub(super) fn list(directory: &Path) -> Result<Listing, OpenError> {
             (None, None) => {}
         }
     }
-    listing.partition_dirs.sort_by_key(|partition_dir| partition_dir.id);
+    listing.partition_dirs.indirect_sort_by_key(|partition_dir| partition_dir.id);
     Ok(listing)
 }
 

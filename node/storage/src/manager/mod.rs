@@ -19,6 +19,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::replica::Producers;
 use kraft_model::{Offset, TopicPartition};
 
@@ -358,7 +359,8 @@ impl LogManager {
 ///
 /// [`StorageError::Flush`].
 pub fn sync_names(created: &[PathBuf]) -> Result<(), StorageError> {
-    let parents: BTreeSet<_> = created.iter().filter_map(|directory| directory.parent()).collect();
+    let parents: BTreeSet<&_> =
+        created.iter().filter_map(|directory| directory.parent()).collect_by_insert();
     parents.into_iter().try_for_each(|parent| {
         let flushed = durable::sync_dir(parent);
         flushed.map_err(|source| StorageError::Flush { path: parent.to_owned(), source })

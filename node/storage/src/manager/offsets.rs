@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::{Offset, TopicId, TopicPartition};
 
 use super::checked_offsets::{self, Entries, Entry};
@@ -153,7 +154,7 @@ impl Offsets {
             return Ok(Offsets { checkpoints, is_lost, is_damaged, ..Offsets::default() });
         };
         let all = |offset: fn(&Entry) -> Offset| -> PartitionOffsets {
-            checked.iter().map(|(key, entry)| (key.clone(), offset(entry))).collect()
+            checked.iter().map(|(key, entry)| (key.clone(), offset(entry))).collect_by_insert()
         };
         let (log_starts, recovery_points) =
             (all(|entry| entry.log_start), all(|entry| entry.recovery_point));
@@ -203,9 +204,10 @@ impl Offsets {
         let Checkpoints { high_watermarks, recovery_points, log_starts, .. } = &self.checkpoints;
         let named =
             [high_watermarks, recovery_points, log_starts].into_iter().flat_map(|all| all.keys());
-        let others: BTreeSet<Key> = named.filter(|key| !homes.contains(*key)).cloned().collect();
+        let others: BTreeSet<Key> =
+            named.filter(|key| !homes.contains(*key)).cloned().collect_by_insert();
         let missing = others.into_iter().filter_map(|key| self.of(&key).map(|state| (key, state)));
-        let missing: BTreeMap<Key, OpenState> = missing.collect();
+        let missing: BTreeMap<Key, OpenState> = missing.collect_by_insert();
         missing.keys().for_each(|key| self.forget(key));
         missing
     }

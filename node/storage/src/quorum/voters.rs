@@ -10,6 +10,7 @@
 //! Arrays and strings are compact: they begin with their length plus one, as a varint.
 
 use bytes::BufMut;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::limits::MAX_VOTERS;
 use kraft_model::raft::{Voters, VotersRecord};
 use kraft_model::{DirectoryId, NodeId, Offset, ReplicaKey};
@@ -201,7 +202,8 @@ pub fn decode(value: &[u8]) -> Option<Vec<VoterNode>> {
         voters.push(VoterNode { key: ReplicaKey { id, directory }, endpoints });
     }
     reader.skip_tags()?;
-    let ids: std::collections::BTreeSet<_> = voters.iter().map(|voter| voter.key.id).collect();
+    let ids: std::collections::BTreeSet<_> =
+        voters.iter().map(|voter| voter.key.id).collect_by_insert();
     (reader.rest.is_empty() && ids.len() == voters.len()).then_some(voters)
 }
 

@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use kraft_isolation::{Schema, Source, Workers};
+use kraft_model::collect::CollectByInsert;
 use kraft_output::{Failure, notice, visible};
 use kraft_platform::stand_in::{canonicalize, locate};
 use kraft_schemas::{Format, Link, collect_imports};
@@ -82,7 +83,7 @@ impl SchemaFiles {
 
     /// The files that were read as schemas or as their imports.
     pub fn used(&self) -> BTreeSet<PathBuf> {
-        self.stored.keys().cloned().collect()
+        self.stored.keys().cloned().collect_by_insert()
     }
 
     pub fn read(&mut self, given: &Path) -> Result<SchemaFile, Failure> {

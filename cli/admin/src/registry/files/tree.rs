@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use kraft_model::collect::CollectByInsert;
 use kraft_output::{Context, Failure, counted, notice, visible};
 use kraft_schemas::Format;
 
@@ -78,7 +79,8 @@ impl SchemaFiles {
             }
         }
         let imported = files.iter().flat_map(|(_, file)| &file.stored.references);
-        let imported = BTreeSet::from_iter(imported.map(|link| link.target.path.clone()));
+        let imported =
+            imported.map(|link| link.target.path.clone()).collect_by_insert::<BTreeSet<_>>();
         left_out.retain(|path| !imported.contains(path));
         if !left_out.is_empty() {
             let names = Vec::from_iter(left_out.iter().take(NAMED_FILES).map(|path| shown(path)));

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use kraft_model::collect::CollectByInsert;
 use kraft_output::Failure;
 use tokio::task::{JoinHandle, spawn_local};
 
@@ -229,7 +230,7 @@ impl RowReader {
         rows.sort_by(|one, other| one.position.cmp(&other.position));
         self.latest = changes;
         let has_changed = !results.iter().filter(|result| result.is_row()).eq(&rows);
-        let present = BTreeSet::from_iter(rows.iter().map(|row| &row.position));
+        let present = rows.iter().map(|row| &row.position).collect_by_insert::<BTreeSet<&_>>();
         let old = results.extract_if(.., |result| result.is_row());
         self.vanished.extend(old.filter(|row| !present.contains(&row.position)));
         results.append(&mut rows);

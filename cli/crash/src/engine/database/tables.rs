@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
+use kraft_model::collect::CollectByInsert;
 use kraft_output::Failure;
 use serde_json::Value;
 
@@ -152,7 +153,8 @@ impl Original {
             }
         }
         let gone = unseen.into_iter().filter(|(_, count)| *count > 0);
-        let mut gone = BTreeMap::from_iter(gone.map(|(json, _)| (table.key_of(&json), json)));
+        let mut gone =
+            gone.map(|(json, _)| (table.key_of(&json), json)).collect_by_insert::<BTreeMap<_, _>>();
         if !gone.is_empty() {
             for row in &mut changes {
                 row.before = gone.remove(&table.key_of(&row.json));

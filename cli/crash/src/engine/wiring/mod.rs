@@ -16,6 +16,7 @@ use std::path::{Path, PathBuf};
 
 use kraft_local::cluster::REGISTRY_VARIABLES;
 use kraft_local::target::BOOTSTRAP_VARIABLES;
+use kraft_model::collect::CollectByInsert;
 use kraft_output::{Context, Failure};
 
 use super::address::{Address, loopback_for};
@@ -107,7 +108,8 @@ impl Wiring {
     pub(super) fn add_guesses(&mut self, plan: &Plan<'_>) -> Result<(), Failure> {
         let given = self.example(0)?;
         let exported = exported().into_iter().map(|(name, _)| name);
-        let mut names = BTreeSet::from_iter(exported.filter(|name| !is_set_by_kraft(name)));
+        let mut names =
+            exported.filter(|name| !is_set_by_kraft(name)).collect_by_insert::<BTreeSet<_>>();
         names.extend(plan.env.iter().map(|(name, _)| name.clone()));
         // A value that is made of other variables follows these.
         names.retain(|name| {
@@ -219,7 +221,7 @@ impl Wiring {
                 && self.services.iter().all(|service| service.name != *name)
         };
         let all = self.env.iter().cloned().chain(exported());
-        Vec::from_iter(BTreeSet::from_iter(all.filter(fits).map(|(name, _)| name)))
+        Vec::from_iter(all.filter(fits).map(|(name, _)| name).collect_by_insert::<BTreeSet<_>>())
     }
 }
 

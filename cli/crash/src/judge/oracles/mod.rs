@@ -13,6 +13,7 @@ mod results;
 
 use std::collections::BTreeSet;
 
+use kraft_model::collect::CollectByInsert;
 use kraft_verdict::{Kind, Subject};
 
 use super::baseline::Baseline;
@@ -176,7 +177,8 @@ impl Judge {
         let mut lacking = self.without_result(run, &run.input);
         if !lacking.is_empty() {
             let excused = self.dead_letters(run).excused;
-            let excused = BTreeSet::from_iter(excused.iter().map(|record| self.id_of(record)));
+            let excused =
+                excused.iter().map(|record| self.id_of(record)).collect_by_insert::<BTreeSet<_>>();
             lacking.retain(|record| !excused.contains(&self.id_of(record)));
         }
         lacking

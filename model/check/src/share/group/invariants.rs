@@ -98,8 +98,12 @@ fn is_kept(_: &MembersModel, state: &State) -> bool {
         Ok(ShareResponse::Offsets(offsets)) => offsets.into_keys().collect(),
         _ => Vec::new(),
     };
-    let timers =
-        BTreeSet::from_iter(state.members.keys().map(|id| session(id)).chain([TimerKey::Expiry]));
+    let timers = state
+        .members
+        .keys()
+        .map(|id| session(id))
+        .chain([TimerKey::Expiry])
+        .collect_by_insert::<BTreeSet<_>>();
     next == state.coordinator
         && next.timers == timers
         && state.begun.iter().map(|&topic| partition(topic, 0)).eq(stored)

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use crate::balance::{Host, Placed, Planner, Standing};
-use crate::collect::CollectByInsert;
+use crate::collect::{CollectByInsert, IndirectSort};
 use crate::inline::Nodes;
 use crate::limits::MAX_AUTO_MOVES;
 use crate::metadata::controller::scope::DecisionContext;
@@ -131,7 +131,7 @@ impl<R: Rules> Outlook<'_, R> {
     fn heal(&mut self) {
         let round = self.round;
         let mut order = Vec::from_iter(0..self.partitions.len());
-        order.sort_by_key(|&at| self.partitions[at].1.isr.len());
+        order.indirect_sort_by_key(|&at| self.partitions[at].1.isr.len());
         for at in order {
             let (id, partition) = self.partitions[at];
             // P12

@@ -7,6 +7,7 @@ use kraft_config::effective::Effective;
 use kraft_config::{FlushPolicy, NodeConfig};
 use kraft_model::NodeId;
 use kraft_model::cleaner::CleaningPolicy;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::Image;
 use kraft_model::metadata::config::{
     INTERNAL_SEGMENT_BYTES, MIRROR_SOURCE, UNCLEAN_LEADER_ELECTION,
@@ -100,7 +101,7 @@ impl Throttled {
         };
         match value.trim().trim_matches(',') {
             "*" => Throttled::All,
-            list => Throttled::Only(list.split(',').filter_map(replica).collect()),
+            list => Throttled::Only(list.split(',').filter_map(replica).collect_by_insert()),
         }
     }
 

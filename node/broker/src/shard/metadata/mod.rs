@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 
 use kraft_base::limits::SLICE_PAUSE;
 use kraft_config::FlushPolicy;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::FormatLevel;
 use kraft_model::{TopicId, TopicPartition};
 use kraft_storage::{FoundLog, Stray};
@@ -109,7 +110,7 @@ impl Metadata {
         }
         if backlog.present.is_empty() {
             // Much faster for many.
-            backlog.present = present.into_iter().collect();
+            backlog.present = present.into_iter().collect_by_insert();
         } else {
             backlog.present.extend(present);
         }

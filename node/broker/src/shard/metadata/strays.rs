@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
+use kraft_model::collect::CollectByInsert;
 use kraft_model::log::Log;
 use kraft_model::metadata::Record;
 use kraft_model::{LeaderEpoch, Offset, TopicId};
@@ -96,5 +97,5 @@ fn deleted_topics(dir: &Path, end: Offset) -> BTreeSet<TopicId> {
         Record::RemoveTopic { id } => Some(id),
         _ => None,
     });
-    deleted.collect()
+    deleted.collect_by_insert()
 }

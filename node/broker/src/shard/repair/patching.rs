@@ -10,6 +10,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use kraft_model::cleaner::PurgePoint;
+use kraft_model::collect::IndirectSort;
 use kraft_model::metadata::Brokers;
 use kraft_model::repair::{
     self, Answer, Damage, Progress, Question, Remedy, Search, Segment, Situation,
@@ -236,7 +237,7 @@ impl Repairs {
             let log = slot.log.dir();
             error!(log = %log.display(), %offset, "damaged records are given up: no replica has them, and unclean.leader.election.enable is true");
         }
-        attempt.patch.sort_by_key(|records| records.base);
+        attempt.patch.indirect_sort_by_key(|records| records.base);
         (job.patch, job.accepts_loss) = (std::mem::take(&mut attempt.patch), accepts_loss);
         job.corrects_epochs = remedy == Remedy::CorrectEpochs;
         self.patching.attempt = Some(Attempt { deadline: None, accepts_loss, ..attempt });

@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 
 use kraft_base::limits::{CLEANER_REST, MESSAGE_PARTITIONS};
 use kraft_model::cleaner::{ReportedEnd, Reports, reportable_end};
+use kraft_model::collect::CollectByInsert;
 use kraft_model::{NodeId, Offset, Shipped, TopicPartition};
 use kraft_peer::{CleanPoint, Message};
 use kraft_storage::{CleanJob, Cleaned, CleaningOrder};
@@ -164,7 +165,12 @@ impl Upkeep {
                 policy: policy?,
                 now_ms: now.ms,
                 everywhere,
-                producers: slot.replica.producers().entries().map(|producer| producer.id).collect(),
+                producers: slot
+                    .replica
+                    .producers()
+                    .entries()
+                    .map(|producer| producer.id)
+                    .collect_by_insert(),
                 memory: config.memory,
                 bytes_per_second: config.bytes_per_second,
             };

@@ -182,7 +182,10 @@ impl Exchange<'_> {
         let id = &*self.process.id;
         let [was, is] = [self.step.before.group(), Some(group)].map(|group| {
             let current = group?.member(id)?.current;
-            Some((current.epoch, current.assigned.keys().copied().collect::<Partitions>()))
+            Some((
+                current.epoch,
+                current.assigned.keys().copied().collect_by_insert::<Partitions>(),
+            ))
         });
         let assigned = is.map(|(_, assigned)| assigned).unwrap_or_default();
         let has_subscription = heartbeat.topics.is_some() || heartbeat.pattern.is_some();

@@ -59,7 +59,7 @@ fn inputs(broker: &Broker) -> impl PartialEq {
             (name, &it.topics, &it.pattern, resolved.map(|it| &it.topics), wanted)
         })
     });
-    members.collect::<BTreeSet<_>>()
+    members.collect_by_insert::<BTreeSet<_>>()
 }
 
 impl Step<'_> {
