@@ -28,7 +28,7 @@ TOOLS = {"kraft-tests", "kraft-fuzz", "kraft-simulation"}
 INTERNAL = {
     "kraft-admin", "kraft-commands", "kraft-crash", "kraft-docker", "kraft-durability", "kraft-formats", "kraft-local",
     "kraft-output", "kraft-page", "kraft-tools", "kraft-verdict", "kraft-schemas", "kraft-isolation", "kraft-shell",
-    "kraft-rare-apis",
+    "kraft-rare-apis", "kraft-transfer",
 }
 # They differ between builds, or no caller depends on them.
 IGNORED = {"id", "has_body", "is_const", "const", "value", "expr", "is_literal", "default_unstable"}

@@ -2,14 +2,12 @@
 //!
 //! [`requests`] describes and changes a cluster through its brokers, [`quorum`] through its controllers. [`access`]
 //! has the credentials for both. [`placement`] plans and moves replicas, and [`health`] finds what is wrong.
-//! [`reading`] consumes topics, [`writing`] produces to them, and [`fixture`] copies them to and from files.
 //! [`registry`] asks a schema registry, by [`http`], the one HTTP client of all commands. [`declared`] compares a cluster with a file.
 
 #![warn(unreachable_pub)]
 
 pub mod access;
 pub mod declared;
-pub mod fixture;
 pub mod health;
 pub mod http;
 pub mod ids;
@@ -17,7 +15,6 @@ pub mod pattern;
 pub mod placement;
 pub mod protection;
 pub mod quorum;
-pub mod reading;
 pub mod registry;
 pub mod requests;
 pub mod signals;
@@ -25,7 +22,6 @@ pub mod system;
 mod templates;
 pub mod typos;
 pub mod units;
-pub mod writing;
 
 use std::future::Future;
 

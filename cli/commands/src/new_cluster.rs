@@ -5,7 +5,6 @@ use std::sync::{Arc, OnceLock};
 
 use kraft_admin::config_value;
 use kraft_admin::declared::{Declaration, apply_to_local};
-use kraft_admin::fixture::lines::is_by_hand;
 use kraft_admin::protection::{self, Level};
 use kraft_admin::registry::SchemaFile;
 use kraft_admin::requests::topics;
@@ -14,6 +13,7 @@ use kraft_local::cluster::{Cluster, NewCluster, Shape, add_first_users};
 use kraft_local::named_clusters::protector_of;
 use kraft_model::metadata::check_topic_name;
 use kraft_output::{Context, Failure, notice};
+use kraft_transfer::fixture::lines::is_by_hand;
 
 use crate::{fixture, report};
 

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::time::Duration;
 
-use kraft_admin::fixture;
 use kraft_local::cluster::{Ephemeral, NewCluster};
 use kraft_output::Failure;
+use kraft_transfer::fixture;
 
 use crate::judge::{Criteria, Scenario};
 

@@ -14,7 +14,7 @@ const LAYERS: &[&[&str]] = &[
     &["kraft-peer", "kraft-protocol", "kraft-registry"],
     &["kraft-controller", "kraft-rare-apis", "kraft-fuzz"],
     &["kraft-broker", "kraft-admin"],
-    &["kraft-node", "kraft-local", "kraft-verdict"],
+    &["kraft-node", "kraft-local", "kraft-transfer", "kraft-verdict"],
     &[
         "kraft-simulation",
         "kraft-crash",
@@ -42,6 +42,7 @@ const USERS: &[(&str, &[&str])] = &[
             "kraft-output",
             "kraft-admin",
             "kraft-local",
+            "kraft-transfer",
             "kraft-crash",
             "kraft-durability",
             "kraft-page",

@@ -79,7 +79,7 @@ impl From<ListedGroup> for Group {
 }
 
 impl Group {
-    pub(crate) fn is_shared(&self) -> bool {
+    pub fn is_shared(&self) -> bool {
         self.kind.eq_ignore_ascii_case("share")
     }
 
@@ -163,7 +163,7 @@ async fn totals_of(
     add_lags(client, &mut offsets, gaps).await
 }
 
-pub(crate) async fn offsets_of(client: &Client, groups: &[Group]) -> Answers<String, Partitions> {
+pub async fn offsets_of(client: &Client, groups: &[Group]) -> Answers<String, Partitions> {
     let names = |is_shared| {
         let chosen = groups.iter().filter(|listed| listed.is_shared() == is_shared);
         Vec::from_iter(chosen.map(|listed| listed.group.clone()))

@@ -2,11 +2,11 @@
 
 use std::time::Instant;
 
-use kraft_admin::writing::send_copies;
 use kraft_client::{Producer, ProducerConfig};
 use kraft_formats::moment::now_ms;
 use kraft_local::target::Target;
 use kraft_output::{Context, Failure};
+use kraft_transfer::writing::send_copies;
 use serde::Serialize;
 
 use super::latencies::{Latencies, Percentiles};

@@ -11,7 +11,6 @@ use std::time::Duration;
 
 use kraft_admin::block_on;
 use kraft_admin::pattern::Pattern;
-use kraft_admin::reading::{self, Origin, Printer, Stop, Subscription, Topics, Until, Wanted};
 use kraft_admin::registry::Schemas;
 use kraft_admin::signals::INTERRUPTED;
 use kraft_client::{Client, ClientError, ConsumerConfig, Partitions, Start, TopicMetadata};
@@ -21,6 +20,7 @@ use kraft_local::target::{Action, Target};
 use kraft_model::collect::CollectByInsert;
 use kraft_output::{Context, Failure, Format, notice};
 use kraft_records::Record;
+use kraft_transfer::reading::{self, Origin, Printer, Stop, Subscription, Topics, Until, Wanted};
 
 use self::begin::{Begin, begin, check_offset, ends, until};
 use crate::schemas::RegistryArgs;

@@ -2,13 +2,13 @@
 
 use std::time::{Duration, Instant};
 
-use kraft_admin::reading::{Printer, Stop};
 use kraft_client::{
     Client, ClientError, CommitOffset, Offsets, Partitions, ResourceKind, ShareConsumer, Start,
 };
 use kraft_model::ErrorCode;
 use kraft_model::share::Verdict;
 use kraft_output::{Failure, notice};
+use kraft_transfer::reading::{Printer, Stop};
 
 use super::ConsumeArgs;
 use super::begin::ends;

@@ -3,11 +3,11 @@
 
 use std::path::Path;
 
-use kraft_admin::fixture::Summary as FixtureSummary;
-use kraft_admin::fixture::lines::is_by_hand;
 use kraft_crash::{Content, Disturbance, Host, Scenario, Task};
 use kraft_local::cluster::Ephemeral;
 use kraft_local::quoting::quoted;
+use kraft_transfer::fixture::Summary as FixtureSummary;
+use kraft_transfer::fixture::lines::is_by_hand;
 
 use crate::fixture;
 use crate::new_cluster::NewClusterArgs;

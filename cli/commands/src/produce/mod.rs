@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use kraft_admin::block_on;
-use kraft_admin::writing::{self, Source, cannot_produce};
 use kraft_client::{Acks, Producer, ProducerConfig};
 use kraft_formats::records::{LineForm, Purpose, RecordReader, Syntax};
 use kraft_local::target::{Action, Target};
 use kraft_output::{Context, Failure, notice, stdout_is_terminal};
 use kraft_records::Codec;
+use kraft_transfer::writing::{self, Source, cannot_produce};
 
 use self::schemas::SchemaArgs;
 

@@ -1,9 +1,9 @@
 //! The options of `kraft produce` that name schemas.
 
 use kraft_admin::registry::SchemaFile;
-use kraft_admin::writing::Encoder;
 use kraft_local::target::Target;
 use kraft_output::{Failure, notice};
+use kraft_transfer::writing::Encoder;
 
 use crate::schemas::{IncludeArgs, RegistryArgs};
 

@@ -9,7 +9,6 @@ use std::process::{Command, ExitStatus};
 use std::time::Duration;
 
 use kraft_admin::block_on;
-use kraft_admin::fixture::Selection;
 use kraft_local::cluster::{
     Cluster, Ephemeral, NewCluster, ProcessId, Shape, Signal, diagnose, heal, proxy_exceptions,
     with_causes,
@@ -18,6 +17,7 @@ use kraft_local::target::{BOOTSTRAP_VARIABLES, REMOTE_VARIABLES};
 use kraft_local::verify::{ClusterRef, verify};
 use kraft_output::{Context, Failure, counted, notice};
 use kraft_storage::Depth;
+use kraft_transfer::fixture::Selection;
 use kraft_verdict::Report;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::LocalSet;

@@ -5,11 +5,11 @@ use std::path::PathBuf;
 use std::time::Instant;
 
 use kraft_admin::block_on;
-use kraft_admin::fixture::load_schemas;
 use kraft_client::Client;
 use kraft_local::cluster::{Ephemeral, NewCluster};
 use kraft_local::program::this_binary;
 use kraft_output::Failure;
+use kraft_transfer::fixture::load_schemas;
 use tokio::task::LocalSet;
 
 use super::database::Databases;

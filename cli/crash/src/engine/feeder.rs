@@ -15,11 +15,11 @@ use std::time::{Duration, Instant};
 
 use kraft_admin::registry::Registry;
 use kraft_admin::requests::topics;
-use kraft_admin::writing::Encoder;
 use kraft_client::{Client, NewTopic, Producer, ProducerConfig, partition_of_key};
 use kraft_formats::records::FileRecord;
 use kraft_output::{Context, Failure};
 use kraft_records::NewRecord;
+use kraft_transfer::writing::Encoder;
 
 use super::caller::Caller;
 use super::decoder::Decoder;

@@ -17,7 +17,7 @@ pub const READY_LIMIT: Duration = Duration::from_secs(60);
 /// The pause between two requests grows with the time that the start has taken.
 const POLL: Duration = Duration::from_millis(10);
 const FIRST_POLL: Duration = Duration::from_millis(1);
-/// The longest time for one request. A broker that is still starting refuses it at once.
+/// The longest time for one request.
 const QUESTION: Duration = Duration::from_secs(1);
 
 /// Returns true when all are ready, false at `deadline`.
@@ -37,13 +37,18 @@ pub async fn wait_until_ready(cluster: &Cluster, deadline: Instant) -> bool {
             let (client, began) = (Client::new(options), Instant::now());
             loop {
                 // Each attempt needs a new list, not one from a cache.
-                if let Ok(metadata) = client.refresh(Some(&[])).await
-                    && metadata.cluster_id.as_ref() == Some(&id)
-                    && metadata.brokers.len() >= brokers
-                {
-                    return;
-                }
-                tokio::time::sleep((began.elapsed() / 30).clamp(FIRST_POLL, POLL)).await;
+                let pause = match client.refresh(Some(&[])).await {
+                    Ok(metadata)
+                        if metadata.cluster_id.as_ref() == Some(&id)
+                            && metadata.brokers.len() >= brokers =>
+                    {
+                        return;
+                    }
+                    Ok(_) => (began.elapsed() / 30).clamp(FIRST_POLL, POLL),
+                    // A broker listens for a while before it is ready. More attempts would only take processor time from it.
+                    Err(_) => (began.elapsed() / 5).clamp(FIRST_POLL, POLL),
+                };
+                tokio::time::sleep(pause).await;
             }
         });
     }

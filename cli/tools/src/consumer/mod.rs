@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use kraft_admin::block_on;
 use kraft_admin::protection::{self, Action, Level};
-use kraft_admin::reading::{self, Origin, Printer, Stop, Subscription, Topics, Until, Wanted};
 use kraft_client::{Client, ConsumerConfig, Start};
 use kraft_formats::moment::now_ms;
 use kraft_output::{Failure, notice};
 use kraft_records::Record;
+use kraft_transfer::reading::{self, Origin, Printer, Stop, Subscription, Topics, Until, Wanted};
 
 use self::formatter::Formatter;
 

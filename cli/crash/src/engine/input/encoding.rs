@@ -4,11 +4,11 @@
 
 use std::path::PathBuf;
 
-use kraft_admin::fixture::lines;
 use kraft_admin::registry::{Registry, SchemaFile};
-use kraft_admin::writing::Encoder;
 use kraft_formats::records::FileRecord;
 use kraft_output::Failure;
+use kraft_transfer::fixture::lines;
+use kraft_transfer::writing::Encoder;
 
 use crate::plan::Plan;
 

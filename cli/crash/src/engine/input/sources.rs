@@ -6,8 +6,6 @@ use std::path::Path;
 use std::sync::Arc;
 
 use kraft_admin::block_on;
-use kraft_admin::fixture::lines;
-use kraft_admin::writing::Encoder;
 use kraft_client::Client;
 use kraft_formats::input::FileLimit;
 use kraft_formats::records::{Purpose, RecordReader, Syntax};
@@ -15,6 +13,8 @@ use kraft_local::cluster::{Ephemeral, NewCluster, Shape};
 use kraft_local::program::this_binary;
 use kraft_model::schemas::SCHEMAS_TOPIC;
 use kraft_output::{Context, Failure};
+use kraft_transfer::fixture::lines;
+use kraft_transfer::writing::Encoder;
 
 use super::encoding::{Encoding, encoded};
 use super::examples::bare_values;

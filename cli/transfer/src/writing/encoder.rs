@@ -9,7 +9,7 @@ use kraft_output::{Failure, notice};
 use kraft_schemas::Format;
 use kraft_schemas::wire::framed;
 
-use crate::registry::{Registry, SchemaFile, SchemaFiles};
+use kraft_admin::registry::{Registry, SchemaFile, SchemaFiles};
 
 /// So many random records are asked for at once.
 const GENERATED: usize = 256;

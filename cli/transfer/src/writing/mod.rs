@@ -18,8 +18,8 @@ use kraft_output::{Context, Failure, visible};
 pub(crate) use self::encoded::EncodedReader;
 pub use self::encoder::Encoder;
 pub(crate) use self::writer::Writer;
-use crate::health::Troubles;
-use crate::signals::Signals;
+use kraft_admin::health::Troubles;
+use kraft_admin::signals::Signals;
 
 /// How long a broker may take to say why records were not acknowledged.
 const PATIENCE: Duration = Duration::from_secs(1);

@@ -15,8 +15,8 @@ use tokio::io::Interest;
 use tokio::net::unix::pipe;
 use tokio::sync::oneshot;
 
-use crate::registry::{Decoded, Schemas};
-use crate::signals::Signals;
+use kraft_admin::registry::{Decoded, Schemas};
+use kraft_admin::signals::Signals;
 use kraft_output::{Failure, stdout_failed};
 
 /// So much text is gathered before it is written.
