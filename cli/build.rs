@@ -106,6 +106,10 @@ fn shrink() -> Option<()> {
     }
     // Crates have their own copies of generic functions.
     add_if_it_works("-Wl,--icf=all", &out);
+    // They also have equal vtables and other constants, and each process fills in the addresses of all of these at its start.
+    add_if_it_works("-Wl,--ignore-data-address-equality", &out);
+    // With the unwinder inside the program, each start loads one library less.
+    add_if_it_works("-Wl,--whole-archive,-lgcc_eh,--no-whole-archive", &out);
     let script = out.join("commands-apart.ld");
     fs::write(&script, script_that_sets_commands_apart()).ok()?;
     add_if_it_works(&format!("-Wl,-T,{}", script.display()), &out);

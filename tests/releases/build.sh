@@ -12,16 +12,15 @@ case ${2:-release} in
 esac
 # The releases share their dependencies.
 export CARGO_TARGET_DIR=$PWD/target/releases/build CARGO_PROFILE_RELEASE_DEBUG=0 CARGO_PROFILE_DEV_DEBUG=0
-# Otherwise cargo would find the flags in .cargo of this checkout.
-export RUSTFLAGS=${RUSTFLAGS:-}
 
 if [ ! -x "$program" ]; then
-  rm -rf "$home/source"
-  mkdir -p "$home/source" "$(dirname "$program")"
+  # Outside this checkout, cargo finds only the flags in the release's own .cargo.
+  source=$(mktemp -d)
+  trap 'rm -rf "$source"' EXIT
+  mkdir -p "$(dirname "$program")"
   # With new times, or cargo would take the crates of another release for these.
-  git archive "$commit" | tar -xm -C "$home/source"
-  (cd "$home/source" && cargo build --quiet --locked "${options[@]}")
+  git archive "$commit" | tar -xm -C "$source"
+  (cd "$source" && cargo build --quiet --locked "${options[@]}")
   cp "$CARGO_TARGET_DIR/$built/kraft" "$program"
-  rm -rf "$home/source"
 fi
 echo "$program"
