@@ -30,7 +30,7 @@ from rows import MICROSECONDS, Row, all_rows
 from schedule import Schedule, progress
 from sizes import QUICK
 from systems import BEFORE, KRAFT, System
-from verdicts import Estimate, Verdict
+from verdicts import Estimate, Verdict, judged_rounds
 
 SIZES = replace(QUICK, runs=2, run_s=0.25)
 SHARED_ROWS = ("run-true", "start", "idle-memory", "consume-10", "tail-wide", "share-1", "write-single", "write-50",
@@ -38,7 +38,7 @@ SHARED_ROWS = ("run-true", "start", "idle-memory", "consume-10", "tail-wide", "s
 LIMIT = 1.05
 # The commands are compiled for a short install, and not for speed.
 OWN_LIMITS = {"produce": 1.2, "consume": 1.2}
-FEWEST_ROUNDS, MOST_ROUNDS = 9, 80
+FEWEST_ROUNDS = 9
 FAILED, UNDECIDED = 1, 3
 
 
@@ -102,11 +102,12 @@ def measure_round(systems: list[System], comparisons: list[Comparison], origin: 
 
 def measure(own: Path, other: Path, comparisons: list[Comparison], fewest_rounds: int) -> None:
     systems, origin, left = [System(KRAFT, own), System(BEFORE, other)], Origin.now(own, 0), comparisons
-    for number in range(1, max(MOST_ROUNDS, fewest_rounds) + 1):
+    judged = judged_rounds(fewest_rounds)
+    for number in range(1, judged[-1] + 1):
         measure_round(systems, left, origin)
         # Neither build is always the first.
         systems.reverse()
-        if number >= fewest_rounds:
+        if number in judged:
             left = [comparison for comparison in left if comparison.verdict() == Verdict.UNDECIDED]
         if not left:
             return
@@ -124,6 +125,8 @@ def main() -> None:
     for program in (harness.KRAFT, options.other):
         if not shutil.which(program.resolve()):
             parser.error(f"{program} is no program: build it with `cargo build --release` or tests/releases/build.sh")
+    if options.rounds < 1:
+        parser.error("--rounds must be at least 1")
     if unknown := [pattern for pattern in options.patterns if not fnmatch.filter(rows, pattern)]:
         parser.error(f"no row matches '{unknown[0]}': there are {', '.join(rows)}")
     patterns = options.patterns or ["*"]

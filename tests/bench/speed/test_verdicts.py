@@ -3,7 +3,7 @@
 
 import unittest
 
-from verdicts import Estimate, Verdict
+from verdicts import Estimate, Verdict, judged_rounds
 
 NOISE = [0.96, 0.98, 0.99, 1, 1, 1.01, 1.02, 1.04]
 
@@ -28,6 +28,10 @@ class VerdictTest(unittest.TestCase):
 
     def test_one_disturbed_round_does_not_fail_a_build(self) -> None:
         self.assert_verdict([*NOISE, 3], Verdict.PASSED)
+
+    def test_a_row_is_judged_when_its_rounds_have_doubled(self) -> None:
+        self.assertEqual(judged_rounds(9), [9, 18, 36, 72])
+        self.assertEqual(judged_rounds(100), [100])
 
     def test_the_interval_is_that_of_the_sign_test(self) -> None:
         self.assertEqual(Estimate.of(range(1, 21)), Estimate(10.5, 6, 15))

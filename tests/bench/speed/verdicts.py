@@ -10,6 +10,15 @@ from dataclasses import dataclass
 ERROR = 0.025
 # A pass must show that the ratio is below its limit times this. With a limit of 1.05, that excludes a build that is a fifth slower.
 DOUBT = 1.12
+MOST_ROUNDS = 72
+
+
+def judged_rounds(fewest: int) -> list[int]:
+    """Returns the rounds after which a row is judged. With a look after every round, noise would sooner or later pass a slow row."""
+    rounds = [fewest]
+    while rounds[-1] < MOST_ROUNDS:
+        rounds.append(2 * rounds[-1])
+    return rounds
 
 
 class Verdict(enum.StrEnum):
