@@ -104,6 +104,8 @@ def gate(table: Table, left: list[Step]) -> int:
     if changed := repository.differences(commit):
         raise UsageError(f"the gate judges a commit, and {changed[0]} differs from {commit}: commit it, or run the gate in another clone")
     total = len(table.checks(Tier.COMMIT, Tier.GATE))
+    if total == 0:
+        raise UsageError(f"{TABLE} has no check in the tiers `commit` and `gate`")
     print(f"{total - len(left)} of the gate's {total} checks have passed on {commit} already", flush=True)
     code = run_and_record(table, left)
     if code == INTERRUPTED:
@@ -115,7 +117,9 @@ def gate(table: Table, left: list[Step]) -> int:
 
     last = results.read()
     # A search that has found a fault counts until it has passed again, also if it is not part of the gate.
-    failed = [check.name for check in table.checks() if check.name in last and not last[check.name].has_passed()]
+    uncured = results.failed_on_this_tree() - {name for name, result in last.items() if result.is_of_this_tree()}
+    uncured |= {name for name, result in last.items() if not result.has_passed()}
+    failed = [check.name for check in table.checks() if check.name in uncured]
     if failed:
         print(f"{commit} cannot be released: {', '.join(failed)} failed.")
         return FAILED
@@ -123,18 +127,18 @@ def gate(table: Table, left: list[Step]) -> int:
         print(f"Cannot tell whether {commit} can be released: {', '.join(check.name for check in not_run)} did not run.")
         return INCOMPLETE
     print(f"{commit} can be released: the gate's {total} checks have passed.")
-    if flaky := [name for name, result in last.items() if result.text == results.PASSED_AGAIN and result.is_of_this_tree()]:
+    if flaky := [name for name, result in last.items() if result.has_ever_failed() and result.is_of_this_tree()]:
         print(f"These failed on it at first, so find out why: {', '.join(flaky)}.")
     for check in table.checks(Tier.COMMIT, Tier.GATE):
-        if last[check.name].text not in (schedule.PASSED, results.PASSED_AGAIN):
-            print(f"{check.name} has {last[check.name].text}: {log_of(check).relative_to(ROOT)} has each one.")
+        if (text := last[check.name].text.removesuffix(results.AFTER_A_FAILURE)) != schedule.PASSED:
+            print(f"{check.name} has {text}: {log_of(check).relative_to(ROOT)} has each one.")
     if stale := stale_or_failed(table):
         print(f"Outside the gate, {len(stale)} results are stale: `.ci/long changed` renews them.")
     return PASSED
 
 
 def run_and_record(table: Table, wanted: list[Step]) -> int:
-    commit = repository.head() or "unknown"
+    commit, began = repository.head() or "unknown", time.time()
 
     def is_committed(check: Step) -> bool:
         # The checks outside the gate write figures into some pages, which is no change for them.
@@ -152,6 +156,10 @@ def run_and_record(table: Table, wanted: list[Step]) -> int:
         # What a machine lacks says nothing against the result on another one.
         if outcome.step.tier and outcome.status != Status.NOT_RUN:
             is_of_commit = outcome.step.name in began_committed and is_committed(outcome.step)
+            # A build may have an edit that has been undone since.
+            if is_of_commit and (written := repository.written_since(began)):
+                print(f"{written[0]} was written during this run, so the result of {outcome.step.name} is not that of {commit}")
+                is_of_commit = False
             results.record(table, outcome, commit if is_of_commit else commit + results.UNCOMMITTED)
         return True
 

@@ -1,6 +1,7 @@
 """Asks git which commit this is, and which files have changed since another one."""
 
 import subprocess
+import time
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -36,3 +37,10 @@ def changed_files(commit: str, paths: Sequence[str]) -> list[str] | None:
 def differences(commit: str) -> list[str] | None:
     """Returns all files in which the working tree differs from the commit, apart from the page of results."""
     return changed_files(commit, [".", f":!{RESULTS}"])
+
+
+def written_since(moment: float) -> list[str]:
+    """Returns the tracked files that were written after this time of `time.time`, apart from those that checks write."""
+    names = (git("ls-files", "-z", "--", ".", *(f":!{path}" for path in RECORDED)) or "").split("\0")
+    now = time.time()
+    return [name for name in names if (ROOT / name).is_file() and moment < (ROOT / name).stat().st_mtime <= now]

@@ -1,4 +1,4 @@
-"""Keeps .ci/results.md, which has the last result of each check. It is also all that the gate needs to continue."""
+"""Keeps .ci/results.md, which has the last result of each check. It is all that the gate needs to continue."""
 
 import datetime
 import fcntl
@@ -13,12 +13,15 @@ from .table import Step, Table, Tier, UsageError, commands_at, step_name
 
 # A result with this behind its commit is of a working tree that nobody can check out again.
 UNCOMMITTED = " and changes"
-# Such a check is flaky, or something outside the clone has changed.
-PASSED_AGAIN = "passed after a failure on this commit"
+# A check with this behind its pass is flaky, or something outside the clone has changed.
+AFTER_A_FAILURE = " after a failure on this commit"
+# Each line has a step and a commit on which it has failed. Git and later results can remove a failure from the page, but not from here.
+FAILURES = LOGS / "failures.txt"
 COLUMNS = ["check", *Tier, "stale"]
 # A check has this in a tier for which it has no size.
 NO_SIZE = "-"
-CELL = re.compile(r"(.+), (\d+) min, ([\d-]+), ([\w ]+)")
+PASS = rf"{PASSED}(?: with \d+ retr(?:y|ies))?(?:{AFTER_A_FAILURE})?"
+CELL = re.compile(rf"({PASS}|failed.*), (\d+) min, ([\d-]+), ((?:[0-9a-f]{{7,}}|unknown)(?:{UNCOMMITTED})?)")
 INTRODUCTION = """# The last result of each check
 
 `.ci/long` writes this page. A check has a size for one or more tiers, and each cell has the result, the minutes, the date and the commit.
@@ -39,6 +42,9 @@ class Result:
 
     def has_passed(self) -> bool:
         return self.text.startswith(PASSED)
+
+    def has_ever_failed(self) -> bool:
+        return not self.has_passed() or self.text.endswith(AFTER_A_FAILURE)
 
     def is_of_this_tree(self) -> bool:
         """Committing the page of results makes another commit, but not another tree for this purpose."""
@@ -83,16 +89,27 @@ def is_due(check: Step, result: Result | None) -> bool:
     return result is None or not result.has_passed() or staleness(check, result) is not None
 
 
+def failed_on_this_tree() -> set[str]:
+    """Returns the steps that have ever failed in this clone with the files as they are now."""
+    failures = [line.split() for line in FAILURES.read_text().splitlines()] if FAILURES.exists() else []
+    same = {commit for commit in {commit for _, commit in failures} if repository.differences(commit) == []}
+    return {name for name, commit in failures if commit in same}
+
+
 def record(table: Table, outcome: Outcome, commit: str) -> None:
-    text, earlier = outcome.text, read().get(outcome.step.name)
-    if outcome.status == Status.PASSED and earlier and (earlier.text == PASSED_AGAIN or not earlier.has_passed()):
-        if commit.endswith(UNCOMMITTED) and not earlier.has_passed():
+    name, text, is_committed = outcome.step.name, outcome.text, not commit.endswith(UNCOMMITTED)
+    earlier = read().get(name)
+    if outcome.status == Status.FAILED and is_committed:
+        with FAILURES.open("a") as failures:
+            print(name, commit, file=failures)
+    if outcome.status == Status.PASSED:
+        if earlier and not earlier.has_passed() and not is_committed:
             # The cure may never be committed, so the failure stays.
             return
-        if earlier.is_of_this_tree():
-            text = PASSED_AGAIN
+        if name in failed_on_this_tree() or (earlier and earlier.has_ever_failed() and earlier.is_of_this_tree()):
+            text += AFTER_A_FAILURE
     today = datetime.datetime.now(datetime.UTC).date().isoformat()
-    write(table, {outcome.step.name: Result(text, str(math.ceil(outcome.seconds / 60)), today, commit)})
+    write(table, {name: Result(text, str(math.ceil(outcome.seconds / 60)), today, commit)})
 
 
 def row(sizes: list[Step], results: dict[str, Result]) -> list[str]:

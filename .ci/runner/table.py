@@ -1,5 +1,6 @@
 """Reads .ci/checks.toml, whose first lines explain its keys."""
 
+import contextlib
 import enum
 import os
 import tomllib
@@ -59,6 +60,16 @@ def step_name(check: str, tier: Tier | None) -> str:
     return f"{check}.{tier}" if tier else check
 
 
+def minutes_of(entry: dict[str, Any]) -> float:
+    variable = os.environ.get("STAGE_MINUTES")
+    with contextlib.suppress(TypeError, ValueError):
+        if (minutes := float(variable or entry.get("minutes", DEFAULT_MINUTES))) > 0:
+            return minutes
+    if variable:
+        raise UsageError(f"STAGE_MINUTES must be a number above 0, and is '{variable}'")
+    raise ValueError("'minutes' must be a number above 0")
+
+
 def commands_at(commit: str, step: Step) -> str | None:
     """Returns the `run` of a check in the table of another commit, if that has the check."""
     try:
@@ -105,8 +116,11 @@ class Table:
         if missing := required - entry.keys():
             raise ValueError(f"'{missing.pop()}' is missing")
         for key in ("after", "paths", "needs"):
-            if not isinstance(entry.get(key, []), list) or entry.get(key) == []:
+            texts = entry.get(key, [""])
+            if not (texts and isinstance(texts, list) and all(isinstance(text, str) for text in texts)):
                 raise ValueError(f"'{key}' must be a list of texts, and not empty")
+        if not (isinstance(entry["run"], str) and entry["run"].strip()):
+            raise ValueError("'run' must have a command")
         # A step can wait only for earlier ones, so the lanes never wait for each other in a circle.
         if later := set(entry.get("after", [])) - self.steps.keys():
             raise ValueError(f"'{later.pop()}' in 'after' is no step above this one")
@@ -123,7 +137,7 @@ class Table:
             after=tuple(entry.get("after", [])),
             paths=(*self.expanded(entry.get("paths", [])), *(f":!{path}" for path in RECORDED)),
             needs=tuple(entry.get("needs", [])),
-            minutes=float(os.environ.get("STAGE_MINUTES") or entry.get("minutes", DEFAULT_MINUTES)),
+            minutes=minutes_of(entry),
             is_early=entry.get("early", False),
         )
 

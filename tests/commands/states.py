@@ -292,9 +292,8 @@ def main() -> None:
     beginnings = tuple(word for word in sys.argv[1:] if word not in STATES) or ("",)
     cases = [case for case in CASES if command_of(case) and case.line.startswith(beginnings)]
     assert cases, "no case begins so"
-    if unused := [case.line for case in CASES if not command_of(case)]:
-        print(f"left out, because the help lacks their commands: {unused}")
     faults = {fault: ["help"] for fault in gaps()}
+    faults |= {f"the help lacks the command of `{case.line}`": ["help"] for case in CASES if not command_of(case)}
     with ThreadPoolExecutor(STATES_AT_ONCE) as pool:
         # The state without a quorum waits longest, so it begins first.
         plays = {state: pool.submit(play, state, cases) for state in sorted(states, key=lambda state: state != NO_QUORUM)}

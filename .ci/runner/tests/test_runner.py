@@ -130,12 +130,32 @@ class RunnerTest(unittest.TestCase):
         (self.root / "cure").unlink()
         self.assertIn("s.changed failed", self.call("long gate", 1, ["a"]))
 
+    def test_a_failure_outlives_its_cell(self):
+        self.table(check("a", "gate", "[ -e target/mended ] && echo retry: one"), check("s", "changed", "[ -e target/mended ]"))
+        self.call("long a s", 1)
+        self.git("stash", "--include-untracked")
+        (self.root / "target/mended").touch()
+        self.assertIn("cannot be released: s.changed failed", self.call("long gate", 1, ["a"]))
+        self.call("long s", 0)
+        self.assertIn("find out why: a.gate, s.changed.\na.gate has passed with 1 retry", self.call("long gate", 0, []))
+
+    def test_an_edit_that_is_undone_during_the_gate_gives_no_verdict(self):
+        self.commit({"source": "wrong"})
+        self.table(check("build", None, "sleep 0.1; echo right > source; cp source target/program; git checkout source"),
+                   check("a", "gate", "grep right target/program", after=["build"]))
+        self.assertIn("source was written during this run", self.call("long gate", 3))
+
+    def test_a_gate_without_checks_is_refused(self):
+        self.table(check("s", "changed"))
+        self.assertIn("has no check in the tiers", self.call("long gate", 2, []))
+
     def test_a_page_of_results_with_a_conflict_is_refused(self):
         self.table(check("a", "gate"))
         self.call("long gate", 0)
         page = self.root / ".ci/results.md"
         text = page.read_text()
-        for line in ["=======", text.splitlines()[-1], "| b | - | failed | - | no |"]:
+        for line in ["=======", text.splitlines()[-1], "| b | - | failed | - | no |",
+                     "| b | - | passed?, 1 min, 2027-01-01, 0123abcd | - | no |", "| b | - | passed, 1 min, 2027-01-01, HEAD | - | no |"]:
             page.write_text(f"{text}{line}\n")
             self.assertIn("mend or delete it", self.call("long gate", 2, []))
 
@@ -189,10 +209,12 @@ class RunnerTest(unittest.TestCase):
     def test_a_name_that_chooses_no_test_fails(self):
         environment = (CI / "environment").read_text()
         chosen_tests = environment[environment.index("chosen_tests() {"):].split("\n}\n")[0]
-        cargo = """cargo() { if [[ $* != *--list ]]; then echo tests >> target/ran; elif [[ $* = *good* ]]; then echo m::good: test; fi; }"""
+        cargo = """cargo() { if [[ $* != *--list* ]]; then echo tests >> target/ran; elif [[ $* = *good* ]]; then echo m::good: test; fi; }"""
         self.commit({".ci/environment": f"{chosen_tests}\n}}\n{cargo}\n"})
         self.table(*(check(name, "commit", f"chosen_tests --test t -- --ignored {names}")
-                     for name, names in [("a", "good"), ("b", "good renamed"), ("c", "")]))
+                     for name, names in [("a", "good"), ("b", "good renamed"), ("c", "")]),
+                   check("d", "commit", "chosen_tests --test t -- good"))
+        self.assertIn("no test is chosen", self.call("run d", 1, ["d"]))
         self.call("run a", 0, ["a", "tests"])
         self.assertIn("no test has 'renamed'", self.call("run b", 1, ["b"]))
         self.assertIn("no test is chosen", self.call("run c", 1, ["c"]))
@@ -210,7 +232,8 @@ class RunnerTest(unittest.TestCase):
         for wrong, words in [({"after": ["b.commit"]}, "no step above"), ({"gaet.run": "true"}, "no key 'gaet'"),
                              ({'"run"': "true"}, "commands in a tier"),
                              ({"paths": ["@nothing"]}, "no set 'nothing'"), ({"needs": ["luck"]}, "'luck'"),
-                             ({"paths": "src"}, "must be a list")]:
+                             ({"paths": "src"}, "must be a list"), ({"paths": [1]}, "must be a list"),
+                             ({"minutes": [1]}, "above 0"), ({"minutes": 0}, "above 0"), ({"gate.run": ""}, "must have a command")]:
             self.table(check("a", "commit", **wrong), check("b", "commit"))
             self.assertIn(words, self.call("run", 2, []))
         self.table(check("a", "commit"), check("forgotten", None))

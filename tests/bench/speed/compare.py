@@ -8,15 +8,18 @@
 In each round, both builds get new processes and take turns. A row runs until its ratios decide. It passes if their median is
 within its limit and their interval is narrow enough, and it is slower if the whole interval is above the limit.
 
-Needs Linux 5.11, a C compiler and an idle machine. Environment: KRAFT (by default target/release/kraft).
-Exit code: 1 if a row is slower or a measurement has failed, 2 for wrong arguments, 3 if the noise leaves a row undecided.
+Needs Linux 5.11, a C compiler and an idle machine. Environment: PYTHONPATH=tests, and KRAFT (by default target/release/kraft).
+Exit code: 1 if a row is slower or a measurement has failed, 2 for wrong arguments, 3 if the noise leaves a row undecided,
+130 after a signal.
 """
 
 import argparse
 import fnmatch
 import shlex
 import shutil
+import signal
 import statistics
+import subprocess
 import sys
 import tempfile
 from dataclasses import dataclass, field, replace
@@ -39,7 +42,7 @@ LIMIT = 1.05
 # The commands are compiled for a short install, and not for speed.
 OWN_LIMITS = {"produce": 1.2, "consume": 1.2}
 FEWEST_ROUNDS = 9
-FAILED, UNDECIDED = 1, 3
+FAILED, UNDECIDED, INTERRUPTED = 1, 3, 130
 
 
 @dataclass
@@ -74,6 +77,18 @@ def compared_rows() -> list[Row]:
         Row("consume", "a record of `kraft consume`", records, MICROSECONDS, BEFORE, key="consume"),
         Row("check", "a state of `kraft check`", checker, MICROSECONDS, BEFORE),
     ]
+
+
+def fault_of(program: Path) -> str | None:
+    """A program that does nothing would be the fastest in some rows."""
+    try:
+        done = subprocess.run([program.resolve(), "run", "--", "printenv", "KAFKA_BOOTSTRAP_SERVERS"],
+                              stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace", check=False)
+    except OSError as error:
+        return error.strerror
+    if done.returncode:
+        return f"it ends with {done.returncode} {done.stderr.strip()}".rstrip()
+    return None if done.stdout.strip() else "it does not start its command"
 
 
 def copy_of(program: Path, folder: Path) -> Path:
@@ -118,13 +133,13 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     rows = {row.name: row for row in compared_rows()}
     parser.add_argument("other", type=Path, metavar="PROGRAM", help="the other build")
-    parser.add_argument("patterns", nargs="*", metavar="ROW", help=f"names or patterns (default: {', '.join(rows)})")
+    parser.add_argument("patterns", nargs="*", default=[], metavar="ROW", help=f"names or patterns (default: {', '.join(rows)})")
     parser.add_argument("--rounds", type=int, default=FEWEST_ROUNDS, metavar="N", help="at least (default: %(default)s)")
     parser.add_argument("--slowed", action="store_true", help="let this build waste a fifth more processor time")
-    options = parser.parse_args()
+    options = parser.parse_intermixed_args()
     for program in (harness.KRAFT, options.other):
-        if not shutil.which(program.resolve()):
-            parser.error(f"{program} is no program: build it with `cargo build --release` or tests/releases/build.sh")
+        if fault := fault_of(program):
+            parser.error(f"`{program} run` fails ({fault}): build it with `cargo build --release` or tests/releases/build.sh")
     if options.rounds < 1:
         parser.error("--rounds must be at least 1")
     if unknown := [pattern for pattern in options.patterns if not fnmatch.filter(rows, pattern)]:
@@ -144,4 +159,9 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    harness.run_main(main)
+    for ending in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(ending, signal.default_int_handler)
+    try:
+        main()
+    except KeyboardInterrupt:
+        sys.exit(INTERRUPTED)
