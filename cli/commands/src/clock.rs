@@ -44,7 +44,7 @@ enum ClockCommand {
 fn time(text: &str) -> Result<u64, String> {
     let ms = duration_ms(text).filter(|ms| *ms <= LONGEST_DAYS * DAY_MS);
     ms.map(i64::unsigned_abs).ok_or_else(|| {
-        format!("a whole number with ms, s, m, h or d is expected, up to {LONGEST_DAYS}d")
+        format!("a duration such as 500ms, 1m30s or 7d is expected, up to {LONGEST_DAYS}d")
     })
 }
 
