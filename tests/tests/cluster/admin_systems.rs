@@ -135,7 +135,9 @@ fn lag_tells_of_offsets_outside_of_the_log_and_of_partitions_without_one() {
     assert_eq!(lag(&local, "done"), json!([0, false, [["no-commit", 2]]]));
     says(&local, 0, "groups describe done", &["lag 0+?", "it has no offset in t/1"]);
 
-    let _member = Running::start(&local, "consume t --group new");
+    let never_commits = "--consumer-property enable.auto.commit=false";
+    let command = format!("kafka-console-consumer --topic t --group new {never_commits}");
+    let _member = Running::start(&local, &command);
     let expected = json!([null, false, [["no-commit", 3]]]);
     eventually("the member's partitions count", || (lag(&local, "new") == expected).then_some(()));
 }

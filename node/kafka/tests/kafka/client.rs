@@ -27,8 +27,19 @@ pub fn run(story: impl Future<Output = ()>) {
         .build()
         .expect("a runtime of one thread");
     LocalSet::new().block_on(&runtime, async {
-        tokio::time::timeout(DEADLINE, story).await.expect("the test ends in time");
+        tokio::select! {
+            () = story => {}
+            () = deadline_of_waiting() => panic!("the test has waited for {DEADLINE:?}"),
+        }
     });
+}
+
+/// A turn of the thread counts as one tick, however long a slow machine needs for it.
+async fn deadline_of_waiting() {
+    const TICKS: u32 = 200;
+    for _ in 0..TICKS {
+        tokio::time::sleep(DEADLINE / TICKS).await;
+    }
 }
 
 static ACCEPTED: AtomicU64 = AtomicU64::new(0);
