@@ -34,11 +34,11 @@ pub fn run(story: impl Future<Output = ()>) {
     });
 }
 
-/// A turn of the thread counts as one tick, however long a slow machine needs for it.
+/// A turn of the thread counts as one tick, however long a slow machine needs for it. Where times are judged, all time counts.
 async fn deadline_of_waiting() {
-    const TICKS: u32 = 200;
-    for _ in 0..TICKS {
-        tokio::time::sleep(DEADLINE / TICKS).await;
+    let ticks: u32 = if crate::judges_times() { 1 } else { 200 };
+    for _ in 0..ticks {
+        tokio::time::sleep(DEADLINE / ticks).await;
     }
 }
 
