@@ -20,6 +20,11 @@ use crate::fake::{FakeBackend, LISTENER};
 /// Longer than any wait in these tests. If it passes, the test has failed.
 pub const DEADLINE: Duration = Duration::from_secs(20);
 
+/// Whether tests judge processor times. They depend on the machine, so only the check `release` asks for it.
+pub fn judges_times() -> bool {
+    std::env::var("KRAFT_TEST_LATENCY").is_ok_and(|value| value == "1")
+}
+
 /// Runs a test on one thread, as on an arbiter, within [`DEADLINE`].
 pub fn run(story: impl Future<Output = ()>) {
     let runtime = tokio::runtime::Builder::new_current_thread()
@@ -36,7 +41,7 @@ pub fn run(story: impl Future<Output = ()>) {
 
 /// A turn of the thread counts as one tick, however long a slow machine needs for it. Where times are judged, all time counts.
 async fn deadline_of_waiting() {
-    let ticks: u32 = if crate::judges_times() { 1 } else { 200 };
+    let ticks: u32 = if judges_times() { 1 } else { 200 };
     for _ in 0..ticks {
         tokio::time::sleep(DEADLINE / ticks).await;
     }

@@ -108,7 +108,10 @@ fn a_change_of_many_configurations_does_not_block_its_thread() {
         let answer = client.call(&request, 1).await;
         assert_eq!(answer.responses.len(), 200_000);
         let took = seconds() - begun;
-        assert!(!crate::judges_times() || took < LONGEST_TURN.as_secs() / 2, "it took {took} s");
+        assert!(
+            !crate::client::judges_times() || took < LONGEST_TURN.as_secs() / 2,
+            "it took {took} s"
+        );
     });
 }
 

@@ -126,7 +126,7 @@ fn no_api_pays_for_a_long_name_with_each_element() {
             run(async {
                 for frame in requests(api, version) {
                     let (time, pages) = cost(&frame).await;
-                    if (crate::judges_times() && time > MOST_TIME) || pages > MOST_PAGES {
+                    if (crate::client::judges_times() && time > MOST_TIME) || pages > MOST_PAGES {
                         greedy.push(format!(
                             "{} {version}: {time:?}, {pages} pages",
                             api.schema.name

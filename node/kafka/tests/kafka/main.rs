@@ -29,8 +29,3 @@ mod topics;
 mod turns;
 mod users;
 mod versions;
-
-/// Whether tests judge processor times. They depend on the machine, so only the check `release` asks for it.
-fn judges_times() -> bool {
-    std::env::var("KRAFT_TEST_LATENCY").is_ok_and(|value| value == "1")
-}
