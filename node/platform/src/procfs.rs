@@ -1,6 +1,8 @@
-//! What Linux tells of processes and their TCP sockets in `/proc`.
+//! What Linux tells of processes, their threads and their TCP sockets in `/proc`.
 
 use std::net::{IpAddr, SocketAddr};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 use std::{fs, io};
 
 /// Some fields of a process's `stat`.
@@ -20,6 +22,26 @@ pub struct TcpSocket {
     pub local: SocketAddr,
     pub peer: Option<SocketAddr>,
     pub listens: bool,
+}
+
+/// A thread of this process, which other threads can ask about.
+#[derive(Debug)]
+pub struct Thread(PathBuf);
+
+impl Thread {
+    pub fn current() -> io::Result<Thread> {
+        Ok(Thread(Path::new("/proc").join(fs::read_link("/proc/thread-self")?)))
+    }
+
+    /// For how long the thread could have run, but all processors were taken. Not every kernel counts this.
+    pub fn time_in_run_queue(&self) -> Option<Duration> {
+        parse_run_queue(&fs::read_to_string(self.0.join("schedstat")).ok()?)
+    }
+}
+
+/// The fields are nanoseconds on a processor, nanoseconds in the run queue, and the number of time slices.
+fn parse_run_queue(schedstat: &str) -> Option<Duration> {
+    Some(Duration::from_nanos(schedstat.split_whitespace().nth(1)?.parse().ok()?))
 }
 
 pub fn pids() -> io::Result<Vec<u32>> {
@@ -98,6 +120,12 @@ fn parse_address(text: &str) -> Option<SocketAddr> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_time_in_the_run_queue_is_the_second_field() {
+        assert_eq!(parse_run_queue("5000 2000000 7\n"), Some(Duration::from_millis(2)));
+        assert_eq!(parse_run_queue(""), None);
+    }
 
     #[test]
     fn the_name_of_a_program_does_not_shift_the_fields() {

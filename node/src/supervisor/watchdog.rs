@@ -3,12 +3,13 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, channel};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use actix::ArbiterHandle;
 use kraft_base::limits::LONGEST_TURN;
+use kraft_platform::procfs;
 
 use super::NodeError;
 
@@ -54,22 +55,54 @@ struct Watched {
     name: String,
     /// Asks the thread to set the flag. Returns false if the thread has ended.
     ask: Box<dyn Fn(Arc<AtomicBool>) -> bool + Send>,
+    /// For how long the thread has waited for a processor since it began, if the system tells.
+    time_in_run_queue: Box<dyn Fn() -> Option<Duration> + Send>,
     answered: Arc<AtomicBool>,
-    silent: Duration,
+    silence: Option<Silence>,
+}
+
+/// The time since a thread should have responded.
+struct Silence {
+    length: Duration,
+    time_in_run_queue_before: Option<Duration>,
+}
+
+impl Watched {
+    /// Time in which other threads had all processors does not count: a restart would not help a node on a busy machine.
+    fn hangs(&self) -> bool {
+        let Some(silence) = &self.silence else { return false };
+        let times = (self.time_in_run_queue)().zip(silence.time_in_run_queue_before);
+        let starved = times.map_or(Duration::ZERO, |(now, before)| now.saturating_sub(before));
+        silence.length >= LONGEST_TURN + starved
+    }
 }
 
 impl Threads {
     /// Watches the thread of an arbiter from now on.
     pub fn watch(&self, name: String, arbiter: ArbiterHandle) {
-        self.add(name, move |answered| {
-            arbiter.spawn_fn(move || answered.store(true, Ordering::Release))
-        });
+        let thread = Arc::new(OnceLock::new());
+        let itself = thread.clone();
+        arbiter.spawn_fn(move || drop(itself.set(procfs::Thread::current().ok())));
+        self.add(
+            name,
+            move |answered| arbiter.spawn_fn(move || answered.store(true, Ordering::Release)),
+            move || thread.get()?.as_ref()?.time_in_run_queue(),
+        );
     }
 
-    fn add(&self, name: String, ask: impl Fn(Arc<AtomicBool>) -> bool + Send + 'static) {
-        let answered = Arc::new(AtomicBool::new(true));
-        let watched = Watched { name, ask: Box::new(ask), answered, silent: Duration::ZERO };
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).push(watched);
+    fn add(
+        &self,
+        name: String,
+        ask: impl Fn(Arc<AtomicBool>) -> bool + Send + 'static,
+        time_in_run_queue: impl Fn() -> Option<Duration> + Send + 'static,
+    ) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).push(Watched {
+            name,
+            ask: Box::new(ask),
+            time_in_run_queue: Box::new(time_in_run_queue),
+            answered: Arc::new(AtomicBool::new(true)),
+            silence: None,
+        });
     }
 
     /// Checks which threads have responded, and asks again. Returns the name of a thread that has
@@ -80,13 +113,17 @@ impl Threads {
         let mut threads = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         threads.retain_mut(|thread| {
             if !thread.answered.swap(false, Ordering::Acquire) {
-                thread.silent += passed;
+                let silence = thread.silence.get_or_insert_with(|| Silence {
+                    length: Duration::ZERO,
+                    time_in_run_queue_before: (thread.time_in_run_queue)(),
+                });
+                silence.length += passed;
                 return true;
             }
-            thread.silent = Duration::ZERO;
+            thread.silence = None;
             (thread.ask)(thread.answered.clone())
         });
-        threads.iter().find(|it| it.silent >= LONGEST_TURN).map(|it| it.name.clone())
+        threads.iter().find(|it| it.hangs()).map(|it| it.name.clone())
     }
 }
 
@@ -98,11 +135,30 @@ mod tests {
     fn thread(threads: &Threads) -> Arc<AtomicBool> {
         let lives = Arc::new(AtomicBool::new(true));
         let answers = lives.clone();
-        threads.add("worker 3".to_owned(), move |answered| {
+        let ask = move |answered: Arc<AtomicBool>| {
             answered.store(answers.load(Ordering::Relaxed), Ordering::Relaxed);
             true
-        });
+        };
+        threads.add("worker 3".to_owned(), ask, || None);
         lives
+    }
+
+    #[test]
+    fn a_thread_that_gets_a_fifth_of_a_processor_has_five_times_as_long() {
+        let threads = Threads::default();
+        let waited = Arc::new(Mutex::new(Duration::from_secs(500)));
+        let told = waited.clone();
+        threads.add("main".to_owned(), |_| true, move || told.lock().ok().map(|it| *it));
+        let is_patient = |_: &u64| {
+            *waited.lock().expect("no panic") += LOOK * 4 / 5;
+            threads.look(LOOK).is_none()
+        };
+        let looks = (0..100).take_while(is_patient).count() as u64;
+        assert_eq!(
+            looks,
+            1 + 5 * (LONGEST_TURN.as_secs() - 1),
+            "the first silent second counts whole"
+        );
     }
 
     #[test]

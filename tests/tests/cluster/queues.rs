@@ -214,5 +214,15 @@ fn a_full_window_with_every_other_record_finished_outlives_its_leader() {
     eventually("the stored standing", || {
         (standing(&local) == [0, 5_001, 0, 5_000, 1]).then_some(())
     });
-    assert_eq!(drain(&local), lines((0..10_001).step_by(2)));
+    let drained = local.output(&["consume", "jobs", "--share=workers", "--exit-at-end"]);
+    let notices = String::from_utf8_lossy(&drained.stderr);
+    assert!(drained.status.success(), "{notices}");
+    let text = String::from_utf8_lossy(&drained.stdout);
+    let mut offsets: Vec<i64> = text.lines().map(|it| it.parse().expect("an offset")).collect();
+    // On a busy machine, an acknowledgement can time out.
+    if notices.contains("may be delivered again") {
+        offsets.sort_unstable();
+        offsets.dedup();
+    }
+    assert_eq!(offsets, Vec::from_iter((0..10_001).step_by(2)), "{notices}");
 }

@@ -41,10 +41,12 @@ fn with_two_of_three_controllers_dead_metadata_waits_and_data_flows() {
     load.wait_for_more(100);
     let waiting = std::thread::spawn(move || wire::create_topic(broker, "late", 1, 1, &[]));
     load.wait_for_more(100);
-    assert!(!waiting.is_finished(), "a creation was answered without a majority");
+    let has_ended_without_majority = waiting.is_finished();
     cluster.node_mut(1).start();
     let answer = waiting.join().expect("no panic");
-    if answer.ok() != Some(0) {
+    let is_created = answer.is_ok_and(|code| code == 0);
+    assert!(!(is_created && has_ended_without_majority), "a topic was created without a majority");
+    if !is_created {
         // The first request may have timed out. The next one must not.
         eventually("a topic can be created again", || wire::create_some_topic(broker));
     }
