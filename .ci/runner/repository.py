@@ -25,13 +25,16 @@ def head() -> str | None:
 def changed_files(commit: str, paths: Sequence[str]) -> list[str] | None:
     """Returns the files below `paths` that differ between the commit and the working tree, with the untracked ones.
 
+    A file that git was told not to look at (`--assume-unchanged`, `--skip-worktree`) counts as changed.
     It returns None if git does not know the commit, as in a shallow clone.
     """
     changed = git("diff", "--name-only", "--no-renames", f"{commit}^{{commit}}", "--", *paths)
     untracked = git("ls-files", "--others", "--exclude-standard", "--", *paths)
-    if changed is None or untracked is None:
+    tagged = git("ls-files", "-v", "--", *paths)
+    if changed is None or untracked is None or tagged is None:
         return None
-    return (changed + untracked).splitlines()
+    hidden = [line[2:] for line in tagged.splitlines() if not line.startswith("H ")]
+    return (changed + untracked).splitlines() + hidden
 
 
 def differences(commit: str) -> list[str] | None:

@@ -61,6 +61,8 @@ class Running:
         command = [*priority, "bash", "-euo", "pipefail", "-c", f". .ci/environment\n{step.run}"]
         with log_of(step).open("w") as log:
             self.shell = subprocess.Popen(command, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=log, stderr=log, process_group=0)
+        # If the runner is killed, this process reads the end of its input, and ends the step.
+        self.guard = subprocess.Popen(["bash", "-c", f"read -r; kill -TERM -- -{self.shell.pid}"], stdin=subprocess.PIPE, process_group=0)
 
     def outcome(self) -> Outcome | None:
         """Returns None while the step runs and has time left."""
@@ -86,6 +88,8 @@ class Running:
                 self.shell.poll()
                 os.killpg(self.shell.pid, 0)
             os.killpg(self.shell.pid, signal.SIGKILL)
+        self.guard.kill()
+        self.guard.communicate()
         self.shell.wait()
 
 

@@ -2,6 +2,7 @@
 """Runs .ci/run and .ci/long in a small repository whose checks only note that they have run."""
 
 import json
+import os
 import shutil
 import signal
 import subprocess
@@ -10,6 +11,7 @@ import tempfile
 import time
 import unittest
 from pathlib import Path
+from unittest import mock
 
 CI = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(CI))
@@ -86,20 +88,52 @@ class RunnerTest(unittest.TestCase):
         self.commit({"unrelated": "text"})
         self.call("long gate", 0, ["a", "b", "c"])
 
-    def test_an_interrupted_gate_ends_its_processes_and_continues(self):
-        self.table(check("a", "gate"), check("b", "gate", "[ -e target/pid ] || { sleep 600 & echo $! > target/pid; wait; }"))
-        gate = subprocess.Popen([self.root / ".ci/long", "gate"], stdout=subprocess.DEVNULL)
-        pid, deadline = self.root / "target/pid", time.monotonic() + 60
-        while not (pid.exists() and pid.read_text()):
+    def wait_for(self, condition):
+        deadline = time.monotonic() + 60
+        while not condition():
             self.assertLess(time.monotonic(), deadline)
             time.sleep(0.02)
+
+    def gate_that_waits(self):
+        """Returns the running gate, and a function that tells whether a child of its second step has ended."""
+        self.table(check("a", "gate"), check("b", "gate", "[ -e target/pid ] || { sleep 600 & echo $! > target/pid; wait; }"))
+        gate = subprocess.Popen([self.root / ".ci/long", "gate"], stdout=subprocess.DEVNULL)
+        pid = self.root / "target/pid"
+        self.wait_for(lambda: pid.exists() and pid.read_text())
         self.assertEqual(self.ran(), ["a", "b"])
+
+        def has_ended():
+            state = subprocess.run(["ps", "-o", "stat=", "-p", pid.read_text().strip()], capture_output=True, text=True, check=False)
+            return state.stdout.strip()[:1] in ["", "Z"]
+
+        return gate, has_ended
+
+    def test_an_interrupted_gate_ends_its_processes_and_continues(self):
+        gate, has_ended = self.gate_that_waits()
         self.assertIn("other checks run", self.call("long a", 2, []))
         gate.send_signal(signal.SIGTERM)
         self.assertEqual(gate.wait(), 130)
-        state = subprocess.run(["ps", "-o", "stat=", "-p", pid.read_text().strip()], capture_output=True, text=True, check=False)
-        self.assertIn(state.stdout.strip()[:1], ["", "Z"])
+        self.assertTrue(has_ended())
         self.call("long gate", 0, ["b"])
+
+    def test_a_killed_runner_leaves_no_step(self):
+        gate, has_ended = self.gate_that_waits()
+        gate.kill()
+        gate.wait()
+        self.wait_for(has_ended)
+
+    def test_a_file_that_is_hidden_from_git_gives_no_verdict(self):
+        self.table(check("a", "gate"))
+        for option in ("assume-unchanged", "skip-worktree"):
+            self.git("update-index", f"--{option}", ".gitignore")
+            self.assertIn(".gitignore differs", self.call("long gate", 2, []))
+            self.git("update-index", f"--no-{option}", ".gitignore")
+
+    def test_a_step_does_not_get_the_callers_program_and_settings(self):
+        self.commit({".ci/environment": (CI / "environment").read_text()})
+        self.table(check("a", "commit", '[ -z "${KRAFT-}${KRAFT_TEST_CELLS-}${CARGO_TARGET_DIR-}${PYTHONOPTIMIZE-}" ]'))
+        with mock.patch.dict(os.environ, KRAFT="other", KRAFT_TEST_CELLS="1", CARGO_TARGET_DIR="other", PYTHONOPTIMIZE="1"):
+            self.call("run", 0, ["a"])
 
     def test_the_gate_judges_only_a_commit(self):
         self.table(check("a", "gate", "touch written"))
