@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Builds kraft's packages: dist/build.sh [--target TARGET] [program] [image] [deb] [python] [java] [node], by default all
 # that the target has. They go to target/dist, or with --target to target/dist/TARGET, and all have the same program.
-# KRAFT names one to use instead of building it; KRAFT_PGO=0 builds it without a profile. docs/install.md lists
-# the tools for each target.
+# KRAFT names one to use instead of building it; KRAFT_PGO=0 builds it without a profile. docs/internals/publishing.md
+# lists the tools for each target.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 fail() {

@@ -24,8 +24,8 @@ PAGES = ["README.md", "docs/**/*.md", "kits/*/README.md", "node/simulation/defec
 
 # The examples that do not run here, and why: a command as a pattern, or a section of a page.
 NOT_RUN = {
-    "docs/crash-test.md#crash-tests": "docs/crash-test-database.md does the same with its service",
-    "docs/crash-test-file.md#kraft-crashtoml-a-crash-test-in-one-word": "tests/crashes/database_copies.py does the same",
+    "docs/crash-test.md#crash-tests-find-message-loss-and-duplicates": "docs/crash-test-database.md does the same with its service",
+    "docs/crash-test-file.md#run-crash-tests-in-ci-with-kraft-crashtoml": "tests/crashes/database_copies.py does the same",
     "README.md#find-your-applications-mistakes": "docs/crash-test-outbox.md has the same command and output",
     "docs/crash-test.md#a-first-test": "it ends with 3; tests/tests/cluster/crash_test.rs runs it",
     "kraft * bug.tar *": "tests/interop/fixtures.py does it with Apache Kafka",

@@ -92,7 +92,7 @@ impl Asking<'_> {
 }
 
 /// A resource for which the client is authorized. Only the functions of this file, which ask the authorizer, create one.
-/// The type does not prove that the operation was the right one: a test compares that with docs/apis.md.
+/// The type does not prove that the operation was the right one: a test compares that with docs/compatibility.md.
 #[derive(Clone, Copy, Debug)]
 pub struct Granted<T>(T);
 

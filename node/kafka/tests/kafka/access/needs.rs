@@ -1,4 +1,4 @@
-//! The permissions that each API needs, from the table in docs/apis.md.
+//! The permissions that each API needs, from the table in docs/compatibility.md.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -42,11 +42,12 @@ impl Requests {
 
 /// The rows of the page. Each names a served API with its key and its versions.
 pub fn table() -> Vec<Need> {
-    let lines = include_str!("../../../../../docs/apis.md").lines();
-    let (mut special, is_row) = (special_forms(), |line: &&str| line.starts_with('|'));
-    let rows = lines.skip_while(|line| !is_row(line)).take_while(is_row).skip(2);
+    let lines = include_str!("../../../../../docs/compatibility.md").lines();
+    let from_header = lines.skip_while(|line| *line != "| key | API | versions | permissions |");
+    let rows = from_header.take_while(|line| line.starts_with('|')).skip(2);
+    let mut special = special_forms();
     let table = rows.map(|row| need(row, &mut special)).collect();
-    assert!(special.is_empty(), "docs/apis.md lacks the rows {:?}", special.keys());
+    assert!(special.is_empty(), "docs/compatibility.md lacks the rows {:?}", special.keys());
     table
 }
 

@@ -110,7 +110,7 @@ fn every_api_needs_exactly_its_permissions() {
     let table = table();
     for api in TABLE {
         let has_row = table.iter().any(|need| need.api.key == api.key);
-        assert!(has_row, "{} needs a row in docs/apis.md", api.schema.name);
+        assert!(has_row, "{} needs a row in docs/compatibility.md", api.schema.name);
     }
     let all = Operation::ALL.iter().flat_map(|it| TYPES.map(|(of, _)| format!("{it:?} {of}")));
     let all: Permissions = all.collect();
