@@ -5,6 +5,7 @@ import contextlib
 import signal
 import time
 from collections.abc import Callable
+from types import FrameType
 
 from . import repository, results, schedule
 from .repository import RECORDED, RESULTS, ROOT
@@ -48,6 +49,8 @@ def run(arguments: list[str]) -> int:
 
 def of_this_commit(table: Table) -> list[Step]:
     wanted, last = table.checks(Tier.COMMIT), results.read()
+    if not wanted:
+        raise UsageError(f"{TABLE} has no check in the tier `commit`")
     for check in table.checks(Tier.GATE, Tier.CHANGED):
         if check.is_early and results.is_due(check, last.get(check.name)):
             wanted.append(check)
@@ -117,9 +120,7 @@ def gate(table: Table, left: list[Step]) -> int:
 
     last = results.read()
     # A search that has found a fault counts until it has passed again, also if it is not part of the gate.
-    uncured = results.failed_on_this_tree() - {name for name, result in last.items() if result.is_of_this_tree()}
-    uncured |= {name for name, result in last.items() if not result.has_passed()}
-    failed = [check.name for check in table.checks() if check.name in uncured]
+    failed = [check.name for check in table.checks() if check.name in last and not last[check.name].has_passed()]
     if failed:
         print(f"{commit} cannot be released: {', '.join(failed)} failed.")
         return FAILED
@@ -166,10 +167,20 @@ def run_and_record(table: Table, wanted: list[Step]) -> int:
     return execute(table.with_preparations(wanted), goes_on)
 
 
+def interrupt(_number: int, _frame: FrameType | None) -> None:
+    """A second signal must not interrupt the runner while it ends its steps."""
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, signal.SIG_IGN)
+    raise KeyboardInterrupt
+
+
 def execute(steps: list[Step], goes_on: Callable[[Outcome], bool]) -> int:
     """Runs the steps until `goes_on` says no, prints a table of their times, and returns the exit code."""
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, signal.default_int_handler)
+    signal.signal(signal.SIGINT, interrupt)
+    signal.signal(signal.SIGTERM, interrupt)
+    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:
+        # `nohup` has not asked that the run outlives its terminal.
+        signal.signal(signal.SIGHUP, interrupt)
     began, outcomes, is_interrupted = time.monotonic(), list[Outcome](), False
     try:
         with contextlib.closing(schedule.run(steps)) as ending:

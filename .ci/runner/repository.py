@@ -46,4 +46,5 @@ def written_since(moment: float) -> list[str]:
     """Returns the tracked files that were written after this time of `time.time`, apart from those that checks write."""
     names = (git("ls-files", "-z", "--", ".", *(f":!{path}" for path in RECORDED)) or "").split("\0")
     now = time.time()
-    return [name for name in names if (ROOT / name).is_file() and moment < (ROOT / name).stat().st_mtime <= now]
+    # A backup that is moved back has its old time of modification, but a new `st_ctime`.
+    return [name for name in names if (ROOT / name).is_file() and moment < (ROOT / name).stat().st_ctime <= now]

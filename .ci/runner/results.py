@@ -5,6 +5,7 @@ import fcntl
 import math
 import re
 from dataclasses import dataclass
+from pathlib import Path
 
 from . import repository
 from .repository import RESULTS, ROOT
@@ -15,8 +16,8 @@ from .table import Step, Table, Tier, UsageError, commands_at, step_name
 UNCOMMITTED = " and changes"
 # A check with this behind its pass is flaky, or something outside the clone has changed.
 AFTER_A_FAILURE = " after a failure on this commit"
-# Each line has a step and a commit on which it has failed. Git and later results can remove a failure from the page, but not from here.
-FAILURES = LOGS / "failures.txt"
+# Each line has a step and a result that it has had on a commit in this clone. Git can remove a failure from the page, but not from here.
+HISTORY = LOGS / "history.txt"
 COLUMNS = ["check", *Tier, "stale"]
 # A check has this in a tier for which it has no size.
 NO_SIZE = "-"
@@ -51,12 +52,31 @@ class Result:
         return repository.differences(self.commit) == []
 
 
+def lines_of(file: Path) -> list[str]:
+    return file.read_text(errors="replace").splitlines() if file.exists() else []
+
+
+def history() -> list[tuple[str, Result]]:
+    """Returns the results of this clone with the names of their steps, the oldest first."""
+    entries = []
+    for line in lines_of(HISTORY):
+        name, _, text = line.partition(" ")
+        if not (cell := CELL.fullmatch(text)):
+            raise UsageError(f"{HISTORY.relative_to(ROOT)} has a line that is no result; mend or delete it: {line}")
+        entries.append((name, Result(*cell.groups())))
+    return entries
+
+
 def read() -> dict[str, Result]:
-    """Returns the results by the names of their steps."""
-    page = ROOT / RESULTS
-    lines = page.read_text().splitlines() if page.exists() else []
+    """Returns the results by the names of their steps. A failure in this clone counts until its step has passed here."""
+    latest = dict(history())
+    return read_page() | {name: result for name, result in latest.items() if not result.has_passed()}
+
+
+def read_page() -> dict[str, Result]:
+    lines = lines_of(ROOT / RESULTS)
     # A row that is overlooked could be a failure, so each line of the table must be understood.
-    start = next((index + 2 for index, line in enumerate(lines) if line.startswith("| check |")), 0)
+    start = next((index + 1 for index, line in enumerate(lines) if line.startswith("| --- |")), 0)
     names, results = set[str](), dict[str, Result]()
     for line in filter(str.strip, lines[start:]):
         cells = [cell.strip() for cell in line.strip().strip("|").split("|")]
@@ -89,27 +109,25 @@ def is_due(check: Step, result: Result | None) -> bool:
     return result is None or not result.has_passed() or staleness(check, result) is not None
 
 
-def failed_on_this_tree() -> set[str]:
-    """Returns the steps that have ever failed in this clone with the files as they are now."""
-    failures = [line.split() for line in FAILURES.read_text().splitlines()] if FAILURES.exists() else []
-    same = {commit for commit in {commit for _, commit in failures} if repository.differences(commit) == []}
-    return {name for name, commit in failures if commit in same}
+def has_failed_on_this_tree(name: str) -> bool:
+    return any(step == name and not result.has_passed() and result.is_of_this_tree() for step, result in history())
 
 
 def record(table: Table, outcome: Outcome, commit: str) -> None:
     name, text, is_committed = outcome.step.name, outcome.text, not commit.endswith(UNCOMMITTED)
     earlier = read().get(name)
-    if outcome.status == Status.FAILED and is_committed:
-        with FAILURES.open("a") as failures:
-            print(name, commit, file=failures)
     if outcome.status == Status.PASSED:
         if earlier and not earlier.has_passed() and not is_committed:
             # The cure may never be committed, so the failure stays.
             return
-        if name in failed_on_this_tree() or (earlier and earlier.has_ever_failed() and earlier.is_of_this_tree()):
+        if has_failed_on_this_tree(name) or (earlier and earlier.has_ever_failed() and earlier.is_of_this_tree()):
             text += AFTER_A_FAILURE
     today = datetime.datetime.now(datetime.UTC).date().isoformat()
-    write(table, {name: Result(text, str(math.ceil(outcome.seconds / 60)), today, commit)})
+    result = Result(text, str(math.ceil(outcome.seconds / 60)), today, commit)
+    if is_committed:
+        with HISTORY.open("a") as file:
+            print(name, result.cell(), file=file)
+    write(table, {name: result})
 
 
 def row(sizes: list[Step], results: dict[str, Result]) -> list[str]:

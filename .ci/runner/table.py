@@ -3,6 +3,7 @@
 import contextlib
 import enum
 import os
+import re
 import tomllib
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -70,6 +71,11 @@ def minutes_of(entry: dict[str, Any]) -> float:
     raise ValueError("'minutes' must be a number above 0")
 
 
+def require_texts(key: str, texts: object) -> None:
+    if not (texts and isinstance(texts, list) and all(isinstance(text, str) for text in texts)):
+        raise ValueError(f"'{key}' must be a list of texts, and not empty")
+
+
 def commands_at(commit: str, step: Step) -> str | None:
     """Returns the `run` of a check in the table of another commit, if that has the check."""
     try:
@@ -83,7 +89,7 @@ class Table:
     def __init__(self) -> None:
         try:
             document = tomllib.loads((ROOT / TABLE).read_text())
-        except (OSError, tomllib.TOMLDecodeError) as error:
+        except (OSError, UnicodeDecodeError, tomllib.TOMLDecodeError) as error:
             raise UsageError(f"{TABLE}: {error}") from error
         self.path_sets: dict[str, list[str]] = document.pop("paths", {})
         self.steps: dict[str, Step] = {}
@@ -100,6 +106,8 @@ class Table:
             raise UsageError(f"{TABLE} has no check")
 
     def add(self, check: str, entry: dict[str, Any]) -> None:
+        if not isinstance(entry, dict):
+            raise UsageError(f"{TABLE}: '{check}' must be a table of keys, as below a line [{check}]")
         shared = {key: value for key, value in entry.items() if key not in tuple(Tier)}
         tiers = [tier for tier in Tier if tier in entry]
         if not tiers:
@@ -116,11 +124,11 @@ class Table:
         if missing := required - entry.keys():
             raise ValueError(f"'{missing.pop()}' is missing")
         for key in ("after", "paths", "needs"):
-            texts = entry.get(key, [""])
-            if not (texts and isinstance(texts, list) and all(isinstance(text, str) for text in texts)):
-                raise ValueError(f"'{key}' must be a list of texts, and not empty")
-        if not (isinstance(entry["run"], str) and entry["run"].strip()):
+            require_texts(key, entry.get(key, [""]))
+        if not (isinstance(entry["run"], str) and re.search(r"^\s*[^#\s]", entry["run"], re.MULTILINE)):
             raise ValueError("'run' must have a command")
+        if entry.get("early", False) not in (True, False):
+            raise ValueError("'early' must be true or false, without quotes")
         # A step can wait only for earlier ones, so the lanes never wait for each other in a circle.
         if later := set(entry.get("after", [])) - self.steps.keys():
             raise ValueError(f"'{later.pop()}' in 'after' is no step above this one")
@@ -141,14 +149,17 @@ class Table:
             is_early=entry.get("early", False),
         )
 
-    def expanded(self, paths: list[str]) -> list[str]:
-        """Replaces each `@name` by the set of paths with that name."""
+    def expanded(self, paths: list[str], within: tuple[str, ...] = ()) -> list[str]:
+        """Replaces each `@name` by the set of paths with that name. `within` has the sets that have led here."""
         found: list[str] = []
         for path in paths:
             if not path.startswith("@"):
                 found.append(path)
+            elif path in within:
+                raise ValueError(f"the set '{path[1:]}' in [paths] contains itself")
             elif path[1:] in self.path_sets:
-                found += self.expanded(self.path_sets[path[1:]])
+                require_texts(path[1:], self.path_sets[path[1:]])
+                found += self.expanded(self.path_sets[path[1:]], (*within, path))
             else:
                 raise ValueError(f"[paths] has no set '{path[1:]}'")
         return found

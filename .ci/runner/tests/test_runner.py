@@ -131,8 +131,8 @@ class RunnerTest(unittest.TestCase):
 
     def test_a_step_does_not_get_the_callers_program_and_settings(self):
         self.commit({".ci/environment": (CI / "environment").read_text()})
-        self.table(check("a", "commit", '[ -z "${KRAFT-}${KRAFT_TEST_CELLS-}${CARGO_TARGET_DIR-}${PYTHONOPTIMIZE-}" ]'))
-        with mock.patch.dict(os.environ, KRAFT="other", KRAFT_TEST_CELLS="1", CARGO_TARGET_DIR="other", PYTHONOPTIMIZE="1"):
+        self.table(check("a", "commit", '[ -z "${KRAFT-}${KRAFT_CLUSTER-}${CARGO_TARGET_DIR-}${PYTHONOPTIMIZE-}" ]'))
+        with mock.patch.dict(os.environ, KRAFT="other", KRAFT_CLUSTER="prod", CARGO_TARGET_DIR="other", PYTHONOPTIMIZE="1"):
             self.call("run", 0, ["a"])
 
     def test_the_gate_judges_only_a_commit(self):
@@ -173,15 +173,38 @@ class RunnerTest(unittest.TestCase):
         self.call("long s", 0)
         self.assertIn("find out why: a.gate, s.changed.\na.gate has passed with 1 retry", self.call("long gate", 0, []))
 
+    def test_an_earlier_pass_in_the_page_does_not_hide_a_failure(self):
+        self.table(check("a", "gate", "[ ! -e target/broken ]"), check("s", "changed", "[ ! -e target/broken ]"))
+        self.call("long a s", 0)
+        self.commit({})
+        (self.root / "target/broken").touch()
+        self.call("long a s", 1)
+        (self.root / "target/broken").unlink()
+        self.git("checkout", ".ci/results.md")
+        self.assertIn("cannot be released: s.changed failed", self.call("long gate", 1, ["a"]))
+        self.git("checkout", ".ci/results.md")
+        self.commit({"unrelated": "text"})
+        self.call("long gate", 1, ["a"])
+        self.call("long changed", 0, ["s"])
+        self.call("long gate", 0, [])
+
     def test_an_edit_that_is_undone_during_the_gate_gives_no_verdict(self):
         self.commit({"source": "wrong"})
-        self.table(check("build", None, "sleep 0.1; echo right > source; cp source target/program; git checkout source"),
-                   check("a", "gate", "grep right target/program", after=["build"]))
-        self.assertIn("source was written during this run", self.call("long gate", 3))
+        for undo in ("git checkout source", "mv target/backup source"):
+            edit = "sleep 0.1; mv source target/backup; echo right > source"
+            self.table(check("build", None, f"{edit}; cp source target/program; {undo}"),
+                       check("a", "gate", "grep right target/program", after=["build"]))
+            self.assertIn("source was written during this run", self.call("long gate", 3))
+
+    def test_a_hangup_does_not_end_a_run_under_nohup(self):
+        self.table(check("a", "gate", "kill -HUP $PPID; sleep 0.5"))
+        done = subprocess.run(["nohup", self.root / ".ci/long", "gate"], stdin=subprocess.DEVNULL, capture_output=True, check=False)
+        self.assertEqual(done.returncode, 0, done.stdout)
 
     def test_a_gate_without_checks_is_refused(self):
         self.table(check("s", "changed"))
         self.assertIn("has no check in the tiers", self.call("long gate", 2, []))
+        self.assertIn("has no check in the tier", self.call("run", 2, []))
 
     def test_a_page_of_results_with_a_conflict_is_refused(self):
         self.table(check("a", "gate"))
@@ -240,18 +263,25 @@ class RunnerTest(unittest.TestCase):
         self.assertIn("| a | - | passed with 2 retries, 1 min, ", self.call("long status", 0))
         self.call("long gate", 0, [])
 
-    def test_a_name_that_chooses_no_test_fails(self):
-        environment = (CI / "environment").read_text()
-        chosen_tests = environment[environment.index("chosen_tests() {"):].split("\n}\n")[0]
-        cargo = """cargo() { if [[ $* != *--list* ]]; then echo tests >> target/ran; elif [[ $* = *good* ]]; then echo m::good: test; fi; }"""
-        self.commit({".ci/environment": f"{chosen_tests}\n}}\n{cargo}\n"})
-        self.table(*(check(name, "commit", f"chosen_tests --test t -- --ignored {names}")
-                     for name, names in [("a", "good"), ("b", "good renamed"), ("c", "")]),
-                   check("d", "commit", "chosen_tests --test t -- good"))
-        self.assertIn("no test is chosen", self.call("run d", 1, ["d"]))
-        self.call("run a", 0, ["a", "tests"])
-        self.assertIn("no test has 'renamed'", self.call("run b", 1, ["b"]))
-        self.assertIn("no test is chosen", self.call("run c", 1, ["c"]))
+    def test_a_name_or_a_program_without_a_test_that_runs_fails(self):
+        (self.root / "src").mkdir()
+        (self.root / "tests").mkdir()
+        self.commit({
+            ".ci/environment": (CI / "environment").read_text() + "plain_cargo\n",
+            "Cargo.toml": '[workspace]\n[package]\nname = "small"\nedition = "2021"\n',
+            "src/lib.rs": "#[test] #[ignore] fn unit() {}",
+            "tests/one.rs": "#[test] fn quick() {} #[test] #[ignore] fn slow() {} #[test] #[ignore] fn broken() { panic!() }",
+            "tests/two.rs": "#[test] fn other() {}",
+        })
+        for line, error in [("chosen_tests --test one --test two -- --nocapture quick other", None),
+                            ("chosen_tests --test one -- --ignored --skip broken", None),
+                            ("chosen_tests --test one -- --ignored", "1 failed"),
+                            ("chosen_tests --test one -- quick renamed", "no test that has run has 'renamed'"),
+                            ("chosen_tests --test one -- quick slow", "no test that has run has 'slow'"),
+                            ("chosen_tests --test one --test two -- --ignored slow", "has run no test"),
+                            ("unit_tests_of small", "has run no test")]:
+            self.table(check("a", "commit", line))
+            self.assertIn(error or "passed", self.call("run", 1 if error else 0))
 
     def test_a_check_that_exceeds_its_time_fails(self):
         self.table(check("a", "changed", "sleep 600", minutes=0.005))
@@ -267,8 +297,12 @@ class RunnerTest(unittest.TestCase):
                              ({'"run"': "true"}, "commands in a tier"),
                              ({"paths": ["@nothing"]}, "no set 'nothing'"), ({"needs": ["luck"]}, "'luck'"),
                              ({"paths": "src"}, "must be a list"), ({"paths": [1]}, "must be a list"),
-                             ({"minutes": [1]}, "above 0"), ({"minutes": 0}, "above 0"), ({"gate.run": ""}, "must have a command")]:
+                             ({"minutes": [1]}, "above 0"), ({"minutes": 0}, "above 0"), ({"gate.run": "# false"}, "must have a command"),
+                             ({"early": "false"}, "without quotes")]:
             self.table(check("a", "commit", **wrong), check("b", "commit"))
+            self.assertIn(words, self.call("run", 2, []))
+        for head, words in [("minutes = 3", "a table of keys"), ("[paths]\nx = ['@x']", "itself"), ("[paths]\nx = 'src'", "a list")]:
+            self.table(f"{head}\n", check("a", "commit", paths=["@x"]))
             self.assertIn(words, self.call("run", 2, []))
         self.table(check("a", "commit"), check("forgotten", None))
         self.assertIn("would never run", self.call("run", 2, []))

@@ -15,6 +15,7 @@ Exit code: 1 if a row is slower or a measurement has failed, 2 for wrong argumen
 
 import argparse
 import fnmatch
+import re
 import shlex
 import shutil
 import signal
@@ -88,7 +89,7 @@ def fault_of(program: Path) -> str | None:
         return error.strerror
     if done.returncode:
         return f"it ends with {done.returncode} {done.stderr.strip()}".rstrip()
-    return None if done.stdout.strip() else "it does not start its command"
+    return None if re.search(r":\d+$", done.stdout.strip()) else "it gives its command no bootstrap servers"
 
 
 def copy_of(program: Path, folder: Path) -> Path:
