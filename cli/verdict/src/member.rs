@@ -15,6 +15,10 @@ use kraft_model::group::{ConsumerMetadata, Request, Response};
 const AFTERMATH_OF_NEW_MS: i64 = 1_000;
 const AFTERMATH_OF_OLD_MS: i64 = 3_000;
 
+/// When the coordinator moves, librdkafka may send a heartbeat to the new one and still believe for
+/// this long that it has none. If it is closed in that time, it does not leave.
+const RECONNECTING_MS: i64 = 1_000;
+
 #[derive(Clone, Default)]
 pub(crate) struct Member {
     pub client: String,
@@ -24,6 +28,8 @@ pub(crate) struct Member {
     pub connection: u64,
     /// The time of its first request on that connection.
     connected_ms: i64,
+    /// Whether it has had another connection before that one.
+    has_reconnected: bool,
     pub joined_ms: i64,
     /// The time of its last request, or of the end of its connection.
     pub last_seen_ms: i64,
@@ -94,6 +100,7 @@ impl Member {
             self.excuse();
             self.node = entry.node;
             self.connection = entry.connection;
+            self.has_reconnected = self.last_seen_ms > 0;
             self.connected_ms = entry.at_ms;
         }
         self.last_seen_ms = entry.at_ms;
@@ -108,8 +115,10 @@ impl Member {
         {
             return;
         }
-        let is_steady =
-            fault_ms.is_none_or(|fault_ms| entry.at_ms > self.end_of_aftermath(fault_ms));
+        let is_reconnecting =
+            self.has_reconnected && entry.at_ms - self.connected_ms < RECONNECTING_MS;
+        let is_steady = !is_reconnecting
+            && fault_ms.is_none_or(|fault_ms| entry.at_ms > self.end_of_aftermath(fault_ms));
         let joins = matches!(request, Request::Join(_));
         self.is_rebalancing = is_steady && (joins || is_told_to_rejoin(entry));
         self.is_well = is_steady && has_succeeded && !joins;

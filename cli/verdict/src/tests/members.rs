@@ -7,7 +7,7 @@ use super::*;
 #[test]
 fn after_a_fault_a_member_must_leave_only_once_it_has_a_steady_coordinator() {
     for (node, elapsed_ms, beats, expected) in
-        [(1, 100, false, 0), (1, 100, true, 1), (0, 2_000, true, 0), (0, 9_000, true, 1)]
+        [(1, 100, false, 0), (0, 2_000, true, 0), (0, 9_000, true, 1)]
     {
         let mut story = Story::default();
         story.beat(0, "t");
@@ -19,6 +19,22 @@ fn after_a_fault_a_member_must_leave_only_once_it_has_a_steady_coordinator() {
         story.commit(1);
         story.see(Event::Closed);
         assert_eq!(story.count(Kind::NoLeave), expected);
+    }
+}
+
+#[test]
+fn the_first_heartbeat_at_a_new_coordinator_does_not_show_that_a_member_can_leave() {
+    for (beats_ms, expected) in [(&[100][..], 0), (&[100, 600], 0), (&[100, 1_100], 1)] {
+        let mut story = Story::default();
+        story.beat(0, "t");
+        story.fault();
+        story.node = 1;
+        for &elapsed_ms in beats_ms {
+            story.elapsed_ms = elapsed_ms;
+            story.beat(1, "t");
+        }
+        story.see(Event::Closed);
+        assert_eq!(story.count(Kind::NoLeave), expected, "{beats_ms:?}");
     }
 }
 
