@@ -178,8 +178,8 @@ def execute(steps: list[Step], goes_on: Callable[[Outcome], bool]) -> int:
     """Runs the steps until `goes_on` says no, prints a table of their times, and returns the exit code."""
     signal.signal(signal.SIGINT, interrupt)
     signal.signal(signal.SIGTERM, interrupt)
+    # Under `nohup` this signal is ignored, and the run outlives its terminal.
     if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:
-        # `nohup` has not asked that the run outlives its terminal.
         signal.signal(signal.SIGHUP, interrupt)
     began, outcomes, is_interrupted = time.monotonic(), list[Outcome](), False
     try:
