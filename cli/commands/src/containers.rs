@@ -34,11 +34,8 @@ pub(crate) async fn fill(
     let needed = if args.has_content() { new.replicas.max(1) } else { 1 };
     let (began, is_removed) =
         (Instant::now(), || new.life.try_recv() == Err(TryRecvError::Disconnected));
-    // The containers leave the cluster's file before the cluster counts as removed, so its last state may have none.
-    let mut brokers = 0;
     let cluster = loop {
         let cluster = Cluster::load(&new.dir)?;
-        brokers = brokers.max(cluster.brokers().count());
         if cluster.brokers().count() < needed {
             tokio::time::sleep(POLL).await;
         } else if wait_until_ready(&cluster, Instant::now() + POLL.max(began.elapsed() / 10)).await
@@ -46,6 +43,7 @@ pub(crate) async fn fill(
             break cluster;
         }
         if is_removed() {
+            let brokers = new.most_brokers();
             if brokers > 0 && brokers < needed {
                 notice(&format!(
                     "warning: clients of a container cluster were kept waiting, because it had only {brokers} of the {needed} brokers \

@@ -5,7 +5,8 @@ use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
-use std::sync::mpsc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, mpsc};
 
 use kraft_local::cluster::{
     Cluster, Node, NodeOrder, NodeState, Ports, ProcessId, Stat, SupervisorLock, SupervisorState,
@@ -30,6 +31,14 @@ pub struct NewCluster {
     pub gate: watch::Sender<()>,
     /// Nothing is sent here. The channel is disconnected when the last container is removed.
     pub life: mpsc::Receiver<()>,
+    most_brokers: Arc<AtomicUsize>,
+}
+
+impl NewCluster {
+    /// The most brokers that it has had at once. Its files cannot tell, because a broker may come and go between two reads.
+    pub fn most_brokers(&self) -> usize {
+        self.most_brokers.load(Ordering::Acquire)
+    }
 }
 
 /// The node of one container. It stays a member while it is stopped, until its container is removed.
@@ -177,6 +186,8 @@ pub(super) struct ClusterDir {
     gate: watch::Receiver<()>,
     /// The other end of [`NewCluster::life`].
     _life: mpsc::Sender<()>,
+    /// The count behind [`NewCluster::most_brokers`].
+    most_brokers: Arc<AtomicUsize>,
     /// This lock shows other commands that the cluster has a supervisor.
     pub lock: SupervisorLock,
 }
@@ -196,6 +207,7 @@ impl ClusterDir {
             page: Cell::new(None),
             gate: gate_receiver,
             _life: life_sender,
+            most_brokers: Arc::default(),
             lock: SupervisorLock::take(path)?,
         };
         let cluster = NewCluster {
@@ -203,6 +215,7 @@ impl ClusterDir {
             replicas: first_node.default_replication_factor,
             gate: gate_sender,
             life: life_receiver,
+            most_brokers: Arc::clone(&dir.most_brokers),
         };
         Ok((dir, cluster))
     }
@@ -232,8 +245,10 @@ impl ClusterDir {
             nodes: states,
         };
         state.save(&self.path)?;
-        Cluster { in_containers: true, ..Cluster::new(self.cluster_id.clone(), nodes) }
-            .save(&self.path)
+        let cluster =
+            Cluster { in_containers: true, ..Cluster::new(self.cluster_id.clone(), nodes) };
+        self.most_brokers.fetch_max(cluster.brokers().count(), Ordering::Release);
+        cluster.save(&self.path)
     }
 }
 
