@@ -168,6 +168,12 @@ fn consume_goes_on_after_a_fenced_join_and_a_failed_acknowledgement() {
     kraft(&local, "answer heartbeat workers FENCED_MEMBER_EPOCH");
     kraft(&local, "answer share-acknowledge jobs INVALID_RECORD_STATE");
     assert_eq!(kraft(&local, "consume jobs --share=workers -n 2 --idle-ms=30000"), "0\n0\n");
+    // A request has closed the first share session. The end of its connection can reach the broker after the next session.
+    let metrics = metrics(&local);
+    let count = metrics.lines().find(|it| {
+        it.starts_with("kraft_request_seconds_count") && it.contains("ShareAcknowledge")
+    });
+    assert!(count.is_some_and(|it| it.ends_with(" 3")), "{count:?}");
 }
 
 #[test]

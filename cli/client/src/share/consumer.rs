@@ -89,10 +89,14 @@ impl ShareConsumer {
     ) -> Result<(), ClientError> {
         match self.sessions.remove(&self.last) {
             Some(mut session) => {
-                // After an error the share session ends, which releases the records.
-                session.acknowledge(taken, verdict).await?;
-                self.sessions.insert(self.last, session);
-                Ok(())
+                let acknowledged = session.acknowledge(taken, verdict).await;
+                match &acknowledged {
+                    Ok(()) => drop(self.sessions.insert(self.last, session)),
+                    Err(error) if error.code().is_some() => session.close().await,
+                    // A broker that has not answered would not answer the next request either.
+                    Err(_) => {}
+                }
+                acknowledged
             }
             None => ClientError::check(
                 ApiKey::ShareAcknowledge,

@@ -9,7 +9,7 @@ use kraft_messages::share_acknowledge_request::{
 use kraft_messages::share_fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
 use kraft_messages::share_fetch_response::PartitionData;
 use kraft_messages::{ShareAcknowledgeRequest, ShareFetchRequest};
-use kraft_model::share::Verdict;
+use kraft_model::share::{CLOSE, Verdict};
 use kraft_records::BatchIter;
 use proto_kafka::messages::{ApiKey, GroupId};
 use proto_kafka::protocol::StrBytes;
@@ -142,6 +142,19 @@ impl Session {
         let mut partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
         partitions
             .try_for_each(|it| ClientError::check(API, it.error_code, it.error_message.as_deref()))
+    }
+
+    /// Releases its records before the member opens another share session. Dropping is not enough for that: if the broker
+    /// sees the new session before the end of this connection, the member keeps its locks until they expire (S10).
+    pub(super) async fn close(self) {
+        let request = ShareAcknowledgeRequest {
+            group_id: Some(self.group),
+            member_id: Some(self.member),
+            share_session_epoch: CLOSE,
+            ..Default::default()
+        };
+        // If this fails too, the end of the connection or the expiry of the locks releases the records.
+        let _ = self.connection.call(&request, self.timeout).await;
     }
 }
 
