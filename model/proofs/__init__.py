@@ -1,0 +1,1 @@
+"""Inductive proofs of the protocols. README.md has the theorems and their assumptions."""

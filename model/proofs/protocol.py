@@ -1,0 +1,64 @@
+"""A protocol is a state, the steps that change it, and the invariants that they keep."""
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Generic, TypeVar
+
+from .logic import Function, Sort, Term, constant, declare
+
+State = TypeVar("State")
+
+
+class Step:
+    """Collects the conditions under which a step can be taken."""
+
+    def __init__(self) -> None:
+        self.conditions: dict[str, Term] = {}
+
+    def choose(self, name: str, sort: Sort) -> Term:
+        """Any value that meets the step's conditions."""
+        return constant(f"chosen {name}", sort)
+
+    def choose_function(self, name: str, *signature: Sort) -> Function:
+        """Any function or set that meets the step's conditions."""
+        return declare(f"chosen {name}", *signature)
+
+    def require(self, rule: str, formula: Term) -> None:
+        """A rule of the code. model/src/proof checks it under the same name, at each step of the real machine."""
+        if rule in self.conditions:
+            raise ValueError(f"a step has two conditions with the name '{rule}'")
+        self.conditions[rule] = formula
+
+    def given(self, fact: str, formula: Term) -> None:
+        """A fact about disks, networks or the proof's own bookkeeping."""
+        self.require(fact, formula)
+
+
+Action = Callable[[Step, State], State]
+
+
+@dataclass
+class Steps(Generic[State]):
+    """The steps of a protocol by their names. It is the decorator of their functions, which return the state after the step."""
+
+    by_name: dict[str, Action[State]] = field(default_factory=dict)
+
+    def __call__(self, name: str) -> Callable[[Action[State]], Action[State]]:
+        if name in self.by_name:
+            raise ValueError(f"two steps have the name '{name}'")
+        return lambda action: self.by_name.setdefault(name, action)
+
+
+@dataclass(frozen=True)
+class Protocol(Generic[State]):
+    name: str
+    sorts: Sequence[Sort]
+    axioms: Sequence[Term]
+    state: State
+    """A state about which nothing is known."""
+    start: Callable[[State], Term]
+    steps: Mapping[str, Action[State]]
+    invariants: Callable[[State], Mapping[str, Term]]
+    """By their sentences. The theorems are among them."""
+    is_of_interest: Callable[[State], Term]
+    """The theorems say something about such a state. Each step must be possible in one."""
