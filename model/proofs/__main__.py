@@ -6,11 +6,11 @@ import time
 from collections.abc import Iterable
 from typing import Any
 
-from . import replication
+from . import quorum, replication
 from .protocol import Protocol
 from .prover import Prover, Result
 
-PROTOCOLS: dict[str, Protocol[Any]] = {protocol.name: protocol for protocol in (replication.PROTOCOL,)}
+PROTOCOLS: dict[str, Protocol[Any]] = {protocol.name: protocol for protocol in (replication.PROTOCOL, quorum.PROTOCOL)}
 
 
 def report(protocol: str, what: str, results: Iterable[Result], shows_examples: bool) -> bool:

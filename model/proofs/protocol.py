@@ -2,11 +2,13 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Generic, TypeVar
+from typing import Any, Generic, TypeVar
 
 from .logic import Function, Sort, Term, constant, declare
 
 State = TypeVar("State")
+InvariantsAbout = Callable[[State, Term], Mapping[str, Term]]
+"""Invariants about any one value, by their sentences."""
 
 
 class Step:
@@ -14,6 +16,8 @@ class Step:
 
     def __init__(self) -> None:
         self.conditions: dict[str, Term] = {}
+        self.recalled: list[tuple[InvariantsAbout[Any], Term]] = []
+        self.lemmas: dict[str, Term] = {}
 
     def choose(self, name: str, sort: Sort) -> Term:
         """Any value that meets the step's conditions."""
@@ -32,6 +36,14 @@ class Step:
     def given(self, fact: str, formula: Term) -> None:
         """A fact about disks, networks or the proof's own bookkeeping."""
         self.require(fact, formula)
+
+    def recall(self, invariants: InvariantsAbout[Any], value: Term) -> None:
+        """The solver needs to know what held for this value before the step. See `Protocol.on_demand`."""
+        self.recalled.append((invariants, value))
+
+    def conclude(self, lemma: str, formula: Term) -> None:
+        """This follows from the invariants and the conditions. It is proved first, and then used."""
+        self.lemmas[lemma] = formula
 
 
 Action = Callable[[Step, State], State]
@@ -62,3 +74,6 @@ class Protocol(Generic[State]):
     """By their sentences. The theorems are among them."""
     is_of_interest: Callable[[State], Term]
     """The theorems say something about such a state. Each step must be possible in one."""
+    on_demand: Mapping[InvariantsAbout[State], Sort] = field(default_factory=dict)
+    """More invariants, for each value of a sort. With a quantifier they would leave the decidable fragment. So they are proved
+    for one unknown value, and used only for that and for the values that a step recalls."""

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Generic
 
-from .logic import Term, all_of
+from .logic import Term, all_of, constant
 from .protocol import Protocol, State, Step
 from .solver import Answer, decide, find_example
 
@@ -25,6 +25,9 @@ class Result:
 class Transition:
     name: str
     conditions: dict[str, Term]
+    known: list[Term]
+    """The invariants before the step."""
+    lemmas: dict[str, Term]
     invariants_after: dict[str, Term]
     """Only those that speak of something that the step changes."""
 
@@ -35,14 +38,27 @@ class Transition:
 class Prover(Generic[State]):
     def __init__(self, protocol: Protocol[State]) -> None:
         self.protocol = protocol
-        self.invariants = protocol.invariants(protocol.state)
+        self.invariants = self.invariants_of(protocol.state)
         self.transitions = [self.transition(name) for name in protocol.steps]
+
+    def invariants_of(self, state: State) -> dict[str, Term]:
+        invariants = list(self.protocol.invariants(state).items())
+        for about, sort in self.protocol.on_demand.items():
+            invariants += about(state, constant(f"any {sort.name}", sort)).items()
+        if len(dict(invariants)) < len(invariants):
+            raise ValueError("two invariants have the same sentence")
+        return dict(invariants)
 
     def transition(self, name: str) -> Transition:
         step = Step()
-        after = self.protocol.invariants(self.protocol.steps[name](step, self.protocol.state))
+        after = self.invariants_of(self.protocol.steps[name](step, self.protocol.state))
         changed = {sentence: formula for sentence, formula in after.items() if formula.text != self.invariants[sentence].text}
-        return Transition(name, step.conditions, changed)
+        known = list(self.invariants.values())
+        for about, value in step.recalled:
+            if about not in self.protocol.on_demand:
+                raise ValueError(f"'{name}' recalls something that is not proved")
+            known += about(self.protocol.state, value).values()
+        return Transition(name, step.conditions, known, step.lemmas, changed)
 
     def prove(self, claim: str, known: list[Term], conclusion: Term) -> Result:
         return Result(claim, Answer.IMPOSSIBLE, *decide(self.protocol.sorts, [*self.protocol.axioms, *known, ~conclusion]))
@@ -56,7 +72,10 @@ class Prover(Generic[State]):
         for sentence, invariant in self.invariants.items():
             yield self.prove(f"'{sentence}' holds at the start", [start], invariant)
         for step in self.transitions:
-            known = [*self.invariants.values(), *step.conditions.values()]
+            known = [*step.known, *step.conditions.values()]
+            for sentence, lemma in step.lemmas.items():
+                yield self.prove(f"in '{step.name}', {sentence}", known, lemma)
+                known.append(lemma)
             for sentence, invariant in step.invariants_after.items():
                 yield self.prove(f"'{step.name}' keeps '{sentence}'", known, invariant)
 
@@ -65,7 +84,7 @@ class Prover(Generic[State]):
         state = self.protocol.state
         yield self.show_possible("the start is possible", self.protocol.start(state))
         for step in self.transitions:
-            known = [*self.invariants.values(), self.protocol.is_of_interest(state), *step.conditions.values()]
+            known = [*step.known, self.protocol.is_of_interest(state), *step.conditions.values()]
             yield self.show_possible(f"'{step.name}' is possible", *known)
 
     def necessities(self) -> Iterator[Result]:
@@ -76,7 +95,7 @@ class Prover(Generic[State]):
     def drop(self, condition: str) -> Result:
         results = []
         for step in (step for step in self.transitions if condition in step.conditions):
-            known = [*self.invariants.values(), *step.without(condition), ~step.conditions[condition]]
+            known = [*step.known, *step.without(condition), ~step.conditions[condition]]
             is_broken = ~all_of(*step.invariants_after.values())
             results.append(self.show_possible(f"the proof fails without '{condition}'", *known, is_broken))
             if results[-1].holds:
