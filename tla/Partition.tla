@@ -107,7 +107,10 @@ Entered(p, c) ==
       [] c.kind \in {"left", "lost-tail"} -> [p EXCEPT !.isr = @ \ {c.broker}]
       [] c.kind = "lost-log" ->
             [p EXCEPT !.isr = @ \ {c.broker}, !.lastKnown = @ \ {c.broker}]
-      [] c.kind \in {"elect", "resigned"} -> p
+      [] c.kind = "elect" -> p
+      \* D3: the successor is the ISR, and the eligible replicas stay eligible.
+      [] c.kind = "resigned" ->
+            IF c.successor = p.leader THEN p ELSE [p EXCEPT !.isr = {c.successor}]
       [] c.kind = "reassigned" -> EnterTarget(p, c.target)
       [] c.kind = "cancelled" ->
             [p EXCEPT !.replicas = Without(@, p.adding), !.isr = @ \ p.adding,
@@ -229,13 +232,8 @@ ChangeWith(p, c, active, ends) ==
     LET alive    == active \ Leaves(c)
         election == IF c.kind = "elect" /\ c.election # "online" THEN c.election
                     ELSE IF Unclean THEN "unclean" ELSE "online"
-        \* D3: a reassignment does not end by removing the successor, which must lead.
-        finished == IF c.kind = "resigned" /\ c.successor \in p.removing
-                    THEN Entered(p, c) ELSE Finished(Entered(p, c))
-        entered  == WithElr(p, finished, Lossy(c), c.kind = "elect")
-        elected  == IF c.kind = "resigned" /\ c.successor # p.leader
-                    THEN ClearedElr(UncleanLeader(entered, c.successor))
-                    ELSE Elected(entered, alive, election, ends)
+        entered  == WithElr(p, Finished(Entered(p, c)), Lossy(c), c.kind = "elect")
+        elected  == Elected(entered, alive, election, ends)
     IN Merged(p, Remembered(p, elected, c), c)
 
 (* Only the handling of a report reads the reports. Replicas repeat them.     *)

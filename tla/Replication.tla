@@ -631,9 +631,10 @@ Crash(b) ==
     /\ \E kept \in broker[b].flushed..End(broker[b]) : GoDown(b, "crashed", kept, kept)
 
 (* B1, L6: a new incarnation registers as fenced, and ignores metadata from   *)
-(* before its registration.                                                   *)
+(* before its registration. A power failure takes no flushed record.          *)
 Restart(b) ==
-    LET lost == IF broker[b].process = "crashed" THEN LostTail(b) ELSE Left(b)
+    LET lost == IF broker[b].process = "crashed" /\ ~FlushBeforeAck
+                THEN LostTail(b) ELSE Left(b)
         up   == [broker[b] EXCEPT !.process = "up"]
         view == IF Holds("view-without-registration") THEN ViewFor(b, partition', registration')
                 ELSE ViewFor(b, partition, registration)

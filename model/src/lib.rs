@@ -37,6 +37,7 @@ pub mod machine;
 pub mod metadata;
 pub mod mirror;
 mod producer;
+pub mod proof;
 pub mod quota;
 pub mod raft;
 pub mod repair;

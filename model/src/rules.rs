@@ -14,6 +14,12 @@ use std::sync::atomic::{AtomicU16, Ordering::Relaxed};
 pub trait Rules: Copy + Eq + Hash + Debug + Default + 'static {
     /// Whether the machine makes this mistake.
     fn injects(self, bug: Bug) -> bool;
+
+    /// Whether the machine checks each of its steps against its [`proof`](crate::proof).
+    #[inline]
+    fn checks_steps(self) -> bool {
+        crate::proof::checks_shipped_steps()
+    }
 }
 
 /// The rules as shipped, without any of the bugs.
@@ -119,6 +125,8 @@ bugs! {
     TruncateToHighWatermark = "truncate-to-high-watermark",
     /// L6: after a power failure a replica ignores the checkpointed high watermark.
     TrustCheckpoint = "trust-checkpoint",
+    /// L6: a broker that flushes before it acknowledges stays eligible after a power failure.
+    PowerFailureIsLoss = "power-failure-is-loss",
     /// L2: the high watermark does not move while the ISR is below min.insync.replicas.
     HwUnderMinIsr = "hw-under-min-isr",
     /// B1: a replica that lost data leaves ISR and ELR when it registers.
@@ -377,6 +385,10 @@ bugs! {
     ResignedKeepsTail = "resigned-keeps-tail",
     /// D3: a follower flushes its log before it asks to lead.
     SuccessorUnflushed = "successor-unflushed",
+    /// D3: the eligible replicas stay eligible when a leader hands over to a longer log.
+    HandoverClearsElr = "handover-clears-elr",
+    /// D3: the successor of an eligible leader is eligible, and does not give way to a log that has diverged.
+    SuccessorIsUnclean = "successor-is-unclean",
     /// D9: a replica that lacks the first records of a hole still provides the later ones.
     LaterRecordsGivenUp = "later-records-given-up",
     /// D9: a replica with an older copy is asked again when all others lack the records.

@@ -28,7 +28,7 @@ pub struct Question {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Doubt {
     OutOfStates,
-    /// The machines have played no story with as little as the argument demands, or one with less.
+    /// The machines have played no story with as little as the minimum demands, or one with less.
     Disagreement,
     /// A replica is on a broker that is down, which may share a rack with another replica.
     UnknownRack,

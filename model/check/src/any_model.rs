@@ -8,6 +8,7 @@ use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
+use kraft_model::proof::Findings;
 use stateright::{Expectation, Property};
 
 use super::Checked;
@@ -49,8 +50,12 @@ fn typed<T: Any>(value: &dyn Any) -> &T {
 }
 
 impl AnyState {
-    fn of(state: impl StateValue) -> AnyState {
+    pub(super) fn of(state: impl Any + Debug + PartialEq + Hash + Send + Sync) -> AnyState {
         AnyState(Arc::new(state))
+    }
+
+    pub(super) fn downcast<T: Any>(&self) -> Option<&T> {
+        (&*self.0 as &dyn Any).downcast_ref()
     }
 
     fn typed<T: Any>(&self) -> &T {
@@ -108,15 +113,18 @@ pub(super) trait AnyModel: Send + Sync {
 
     fn actions(&self, state: &AnyState) -> Vec<AnyAction>;
 
+    /// The pending [`Findings`] are those of this action afterwards.
     fn next_state(&self, state: &AnyState, action: &AnyAction) -> Option<AnyState>;
 
-    /// Visits the state after each action that has one, with the action's place in [`AnyModel::actions`].
+    /// Visits the state after each action that has one, with the action's place in [`AnyModel::actions`] and its findings.
     fn for_each_successor(&self, state: &AnyState, visit: &mut dyn FnMut(usize, AnyState));
 
     fn within_boundary(&self, state: &AnyState) -> bool;
 
     /// The state that stands for all which a symmetry makes equal to this one. `None` if the model has no symmetry.
     fn representative(&self, state: &AnyState) -> Option<AnyState>;
+
+    fn has_endless_runs(&self) -> bool;
 
     fn properties(&self) -> Vec<(Expectation, &'static str)>;
 
@@ -176,6 +184,7 @@ impl<M: Checked> AnyModel for Typed<M> {
     }
 
     fn next_state(&self, state: &AnyState, action: &AnyAction) -> Option<AnyState> {
+        Findings::take();
         self.model.next_state(state.typed(), action.typed::<M::Action>().clone()).map(AnyState::of)
     }
 
@@ -183,6 +192,7 @@ impl<M: Checked> AnyModel for Typed<M> {
         let (state, mut actions) = (state.typed(), Vec::with_capacity(USUAL_ACTIONS));
         self.model.actions(state, &mut actions);
         for (index, action) in actions.into_iter().enumerate() {
+            Findings::take();
             if let Some(after) = self.model.next_state(state, action) {
                 visit(index, AnyState::of(after));
             }
@@ -195,6 +205,10 @@ impl<M: Checked> AnyModel for Typed<M> {
 
     fn representative(&self, state: &AnyState) -> Option<AnyState> {
         Some(AnyState::of(self.model.symmetry()?(state.typed())))
+    }
+
+    fn has_endless_runs(&self) -> bool {
+        self.model.has_endless_runs()
     }
 
     fn properties(&self) -> Vec<(Expectation, &'static str)> {

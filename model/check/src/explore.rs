@@ -1,6 +1,6 @@
 //! Visits all states of a model.
 //!
-//! This uses stateright's depth-first search, which uses the least memory.
+//! This uses stateright's depth-first search, which uses the least memory, or for endless runs its breadth-first one.
 //! All invariants of the model are combined into one `always` property. The
 //! `sometimes` properties are checked along the way: stateright itself would clone its path for
 //! every state in which one of them holds.
@@ -33,14 +33,32 @@ pub(super) fn explore_erased(
     limits: &SearchLimits,
 ) -> Outcome {
     let watched = Watched::new(Arc::clone(&model));
-    let witnesses = Arc::clone(&watched.witnesses);
     let began = Instant::now();
     let mut builder =
         watched.checker().threads(limits.threads).finish_when(HasDiscoveries::AnyFailures);
     if limits.states < usize::MAX {
         builder = builder.target_state_count(limits.states);
     }
-    let checker = builder.spawn_dfs();
+    let (mut outcome, violated) = if model.has_endless_runs() {
+        finish(builder.spawn_bfs(), limits, began)
+    } else {
+        finish(builder.spawn_dfs(), limits, began)
+    };
+    if violated {
+        let unbounded =
+            SearchLimits { progress: Arc::clone(&limits.progress), ..SearchLimits::default() };
+        outcome.violation = shortest_counterexample(&*model, &unbounded);
+        outcome.seconds = began.elapsed().as_secs_f64();
+    }
+    outcome
+}
+
+/// Waits for the end of a search. Returns whether an invariant is violated, too.
+fn finish(
+    checker: impl Checker<Watched>,
+    limits: &SearchLimits,
+    began: Instant,
+) -> (Outcome, bool) {
     while !checker.is_done() {
         limits.progress.set(checker.unique_state_count(), checker.max_depth());
         std::thread::sleep(UPDATE_INTERVAL);
@@ -50,7 +68,8 @@ pub(super) fn explore_erased(
     let violated = checker.discovery(HOLDS).is_some();
     let generated = checker.state_count();
     let spent = limits.states < usize::MAX && generated >= limits.states;
-    let mut outcome = Outcome {
+    let Watched { model, witnesses } = checker.model();
+    let outcome = Outcome {
         model: model.name(),
         bounds: model.bounds(),
         unique_states: checker.unique_state_count(),
@@ -61,14 +80,7 @@ pub(super) fn explore_erased(
         reached: witnesses.iter().map(|w| (w.name, w.seen.load(Ordering::Relaxed))).collect(),
         violation: None,
     };
-    drop(checker);
-    if violated {
-        let unbounded =
-            SearchLimits { progress: Arc::clone(&limits.progress), ..SearchLimits::default() };
-        outcome.violation = shortest_counterexample(&*model, &unbounded);
-        outcome.seconds = began.elapsed().as_secs_f64();
-    }
-    outcome
+    (outcome, violated)
 }
 
 /// How often the progress is updated. Short, because the smallest models take milliseconds.
@@ -102,7 +114,7 @@ impl Hash for Reached {
 /// type.
 struct Watched {
     model: Arc<dyn AnyModel>,
-    witnesses: Arc<Vec<Witness>>,
+    witnesses: Vec<Witness>,
 }
 
 impl Watched {
@@ -119,18 +131,20 @@ impl Watched {
                 }
             }
         }
-        Watched { model, witnesses: Arc::new(witnesses) }
+        Watched { model, witnesses }
     }
 
     fn reached(&self, state: AnyState) -> Reached {
-        let fingerprint =
-            self.model.representative(&state).as_ref().unwrap_or(&state).fingerprint();
+        let representative = self.model.representative(&state);
+        let fingerprint = representative.as_ref().unwrap_or(&state).fingerprint();
+        // Representatives have fewer different parts, so more of their steps are cached.
+        let state = representative.filter(|_| self.model.has_endless_runs()).unwrap_or(state);
         Reached { state, fingerprint }
     }
 
     /// Called once for every visited state.
     fn holds(&self, Reached { state, .. }: &Reached) -> bool {
-        for witness in self.witnesses.iter() {
+        for witness in &self.witnesses {
             if !witness.seen.load(Ordering::Relaxed) && self.model.meets(witness.index, state) {
                 witness.seen.store(true, Ordering::Relaxed);
             }

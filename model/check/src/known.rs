@@ -15,20 +15,6 @@ pub struct KnownViolation {
 
 const ALL: &[KnownViolation] = &[
     KnownViolation {
-        rule: "D2",
-        invariant: "after a loss that shows, every electable replica has all committed records that any replica has",
-        case: "two leaders in turn fail with uncommitted records, a third commits the earlier ones and appends \
-               nothing, and then the only eligible replica loses its log: the log with the later ones is elected",
-        models: &["damage", "damage-tails"],
-    },
-    KnownViolation {
-        rule: "D2",
-        invariant: "a record that a consumer read is on every electable replica",
-        case: "two leaders in turn fail with uncommitted records, a third commits the earlier ones and appends \
-               nothing, and then all eligible replicas lose power: the log with the later ones is elected",
-        models: &["replica-outage"],
-    },
-    KnownViolation {
         rule: "D9",
         invariant: "records are given up only if no replica has them and the topic allows it",
         case: "only a broker of release 61297757 or earlier has the later part of a hole",

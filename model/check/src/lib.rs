@@ -46,6 +46,8 @@ mod outcome;
 mod progress;
 pub mod quorum;
 pub mod quorum_abstract;
+mod refinement;
+mod renumber;
 mod replay;
 pub mod replica;
 pub mod scene;
@@ -69,6 +71,7 @@ pub use first_steps::{first_difference, first_steps};
 pub use known::{KnownViolation, known_violations};
 pub use outcome::{Outcome, SearchLimits};
 pub use progress::Progress;
+pub use refinement::StepCheck;
 pub use replay::{End, Replayed, replay};
 pub use search::{counterexample, counterexample_within, search_within};
 pub use shown::Draw;
@@ -91,6 +94,11 @@ impl Rules for Mutated {
     #[inline]
     fn injects(self, bug: Bug) -> bool {
         self.0 == Some(bug)
+    }
+
+    #[inline]
+    fn checks_steps(self) -> bool {
+        true
     }
 }
 
@@ -153,6 +161,16 @@ pub trait Checked:
 
     /// The rule of the protocol that an invariant checks, in words.
     fn rule_of(&self, property: &str) -> &'static str;
+
+    /// Whether the steps of its machines must be steps of the proofs.
+    fn step_check(&self) -> StepCheck {
+        StepCheck::Off
+    }
+
+    /// Whether no bound ends its runs. A depth-first search would then hold paths of millions of steps.
+    fn has_endless_runs(&self) -> bool {
+        false
+    }
 }
 
 /// How long a configuration takes. This decides when it runs.
@@ -221,11 +239,14 @@ trait Source {
 /// Defines a [`Source`] with this name.
 macro_rules! source {
     ($name:ident, $model:expr) => {
+        $crate::source!($name, of, $model);
+    };
+    ($name:ident, $erase:ident, $model:expr) => {
         struct $name;
         impl $crate::Source for $name {
             #[inline(never)]
             fn model() -> $crate::KraftModel {
-                $crate::KraftModel::of(&$model)
+                $crate::KraftModel::$erase(&$model)
             }
         }
     };
@@ -310,15 +331,18 @@ impl Mutation {
 
 /// The [`Mutation`] for a model whose rules inject the bug, and the same model without it.
 macro_rules! mutated {
-    ($bug:ident, $expected:ident, $model:expr, $sound:expr) => {{
-        $crate::source!(Faulty, $model);
+    ($bug:ident, $expected:ident, $model:expr, $sound:expr) => {
+        $crate::mutated!($bug, $expected, without_step_check, $model, $sound)
+    };
+    ($bug:ident, $expected:ident, $erase:ident, $model:expr, $sound:expr) => {{
+        $crate::source!(Faulty, $erase, $model);
         $crate::source!(Sound, $sound);
         $crate::Mutation::of::<Faulty, Sound>(kraft_model::Bug::$bug, $crate::Expected::$expected)
     }};
 }
 use mutated;
 
-/// The [`Mutation`] for a bug in this model. By default the model must find the bug.
+/// The [`Mutation`] for a bug in this model. By default the model must find the bug's consequence, without the check of steps.
 macro_rules! mutation {
     ($bug:ident, $model:expr) => {
         $crate::mutation!($bug, Killed, $model)
@@ -337,6 +361,24 @@ macro_rules! mutation {
     };
 }
 use mutation;
+
+/// The [`Mutation`] for a bug whose first wrong step this model must find.
+macro_rules! step_mutation {
+    ($bug:ident, $model:expr) => {
+        $crate::mutated!(
+            $bug,
+            Killed,
+            of,
+            const {
+                let mut model = $model;
+                model.rules = $crate::Mutated(Some(kraft_model::Bug::$bug));
+                model
+            },
+            const { $model }
+        )
+    };
+}
+use step_mutation;
 
 /// All configurations that must hold, by model, the smaller ones first.
 pub fn models() -> Vec<Configuration> {

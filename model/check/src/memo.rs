@@ -2,6 +2,8 @@
 
 use std::hash::{Hash, Hasher};
 
+use kraft_model::proof::Findings;
+
 use super::shared::{Digest, Shared};
 
 /// Caches the results of steps. A step depends only on the machine and the event, and among
@@ -49,8 +51,11 @@ impl<M: Clone + Eq + Hash, E: Clone + Eq + Hash, A: Clone> Memo<M, E, A> {
         let before = machine.clone();
         let output = machine.change(|machine| step(machine, event.clone()));
         self.share(machine);
-        let after = machine.clone();
-        self.slots[at] = Some(KnownStep { before, event, after, output: output.clone() });
+        // The check of steps must find it again.
+        if !Findings::are_pending() {
+            let after = machine.clone();
+            self.slots[at] = Some(KnownStep { before, event, after, output: output.clone() });
+        }
         output
     }
 

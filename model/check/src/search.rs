@@ -7,7 +7,7 @@
 
 use std::time::Instant;
 
-use super::any_model::{AnyModel, AnyState, erase};
+use super::any_model::{AnyModel, AnyState};
 use super::fingerprints::Fingerprints;
 use super::shown::KraftModel;
 use super::{Checked, Counterexample, Outcome, SearchLimits};
@@ -29,7 +29,7 @@ pub fn counterexample_within<M: Checked>(
     model: &M,
     limits: &SearchLimits,
 ) -> Option<Counterexample> {
-    shortest_counterexample(&*erase(model), limits)
+    shortest_counterexample(&*KraftModel::of(model).inner, limits)
 }
 
 pub(super) fn shortest_counterexample(
@@ -121,7 +121,10 @@ impl<'a> Search<'a> {
 
     /// The new row of `state`, or `None` if the state is known.
     fn add(&mut self, state: &AnyState, origin: Origin) -> Option<u32> {
-        if !self.seen.insert(state.fingerprint()) {
+        // The other searches are too short for a symmetry to pay.
+        let same =
+            self.model.has_endless_runs().then(|| self.model.representative(state)).flatten();
+        if !self.seen.insert(same.as_ref().unwrap_or(state).fingerprint()) {
             return None;
         }
         self.origins.push(origin);

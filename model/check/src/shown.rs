@@ -9,6 +9,7 @@ use stateright::{Expectation, Model, Path, Property};
 use super::Checked;
 use super::about::about;
 use super::any_model::{AnyAction, AnyModel, AnyState, erase};
+use super::refinement::with_step_check;
 use super::scene::{Frame, Node};
 
 /// Draws a first state and the steps after it as SVG.
@@ -23,6 +24,12 @@ pub(super) struct KraftModel {
 impl KraftModel {
     #[inline(never)]
     pub(crate) fn of<M: Checked>(model: &M) -> KraftModel {
+        KraftModel { inner: with_step_check(erase(model), model.step_check()), draw: None }
+    }
+
+    /// For a search that must go on to the consequence of a wrong step.
+    #[inline(never)]
+    pub(crate) fn without_step_check<M: Checked>(model: &M) -> KraftModel {
         KraftModel { inner: erase(model), draw: None }
     }
 

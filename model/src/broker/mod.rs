@@ -25,6 +25,6 @@ pub use event::{Effect, Effects, Event, Timer};
 pub use fetchers::{Fetchers, SessionRequest};
 pub use machine::{Broker, State};
 pub use next_batch::NextBatch;
-pub use previous_epoch::PreviousEpoch;
+pub use previous_epoch::{LastProcess, PreviousEpoch};
 pub use sequences::{Sequences, SessionKey};
 pub use traced::Start;

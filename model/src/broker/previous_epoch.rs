@@ -7,6 +7,22 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Bug, Rules};
 
+/// What a broker's disk says about its last process.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct LastProcess {
+    /// It has stopped in an orderly way, or the machine has stayed up. So all that it wrote is there.
+    pub is_intact: bool,
+    /// It has acknowledged only flushed records, to producers and to leaders (`log.flush=before-ack`).
+    pub has_flushed_before_ack: bool,
+}
+
+impl LastProcess {
+    /// Whether the logs have each record that it has acknowledged. Only then may a registration name its epoch.
+    pub fn has_lost_nothing(self, rules: impl Rules) -> bool {
+        self.is_intact || (self.has_flushed_before_ack && !rules.injects(Bug::PowerFailureIsLoss))
+    }
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum PreviousEpoch {
     /// An earlier process has ended while it registered, and no record is lost.

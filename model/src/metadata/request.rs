@@ -180,9 +180,8 @@ pub struct BrokerRegistration {
     pub features: Vec<(String, i16, i16)>,
     pub rack: Option<String>,
     pub directories: Vec<DirectoryId>,
-    /// The broker epoch of the last process on these directories, if they have all its records:
-    /// after an orderly stop, or after a kill if the machine has stayed up. Otherwise
-    /// [`BrokerEpoch::NONE`], because unflushed records may be lost (L6).
+    /// The broker epoch of the last process on these directories, if they have all records that it
+    /// has acknowledged ([`LastProcess`](crate::broker::LastProcess)). Otherwise [`BrokerEpoch::NONE`] (L6).
     pub previous_epoch: BrokerEpoch,
     /// Whether flushed or committed records are missing. The replicas then leave the ISR and the
     /// ELR even if B1 would keep them, except those in the [`Inventory`].

@@ -57,6 +57,44 @@ impl<R: Rules> Replica<R> {
         }
     }
 
+    /// Gives each broker a new id, and sorts all lists of brokers. The machine only compares ids.
+    pub fn rename(&mut self, new: &dyn Fn(NodeId) -> NodeId) {
+        self.me = new(self.me);
+        self.view.partition.rename(new);
+        self.view.brokers.iter_mut().for_each(|broker| broker.0 = new(broker.0));
+        self.view.brokers.sort_unstable();
+        self.followers.iter_mut().for_each(|follower| follower.node = new(follower.node));
+        self.followers.sort_unstable_by_key(|follower| follower.node);
+        self.health.resigned.iter_mut().for_each(|(_, holder, _)| *holder = new(*holder));
+        match &mut self.role {
+            Role::Follower(follower) => follower.leader = new(follower.leader),
+            Role::Leader(leader) => {
+                if let Proposal::Sent(proposed)
+                | Proposal::Unanswered(proposed)
+                | Proposal::Decided(proposed) = &mut leader.proposal
+                {
+                    let members = proposed.isr.iter().map(|&member| new(member));
+                    let mut members =
+                        Vec::from_iter(members.zip(proposed.isr_epochs.iter().copied()));
+                    members.sort_unstable();
+                    proposed.isr = members.iter().map(|member| member.0).collect();
+                    proposed.isr_epochs = members.iter().map(|member| member.1).collect();
+                }
+            }
+            Role::Idle => {}
+        }
+    }
+
+    /// Removes more state than [`Replica::forget_irrelevant_state`], for a model without deletions and late metadata: the
+    /// old position of a follower that must fetch again, the lists that only the controller reads, and the order of all lists.
+    pub fn forget_what_is_never_late(&mut self) {
+        for follower in self.followers.iter_mut().filter(|follower| !follower.fetched) {
+            *follower = Progress { lag: follower.lag, ..Progress::new(follower.node) };
+        }
+        self.view.partition.elr.clear();
+        self.rename(&|broker| broker);
+    }
+
     /// The proposal that is waiting for the controller's response.
     pub fn open_proposal(&self) -> Option<IsrProposal> {
         match &self.role {

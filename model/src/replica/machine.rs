@@ -9,6 +9,7 @@ use crate::{
 };
 
 use super::progress::Progress;
+use super::proof::{Input, State, Step};
 use super::role::{Follower, Leader, Role};
 use super::{DataLog, Effect, Effects, EndedTransaction, Event, Producers, Timer, View};
 
@@ -112,6 +113,15 @@ impl<R: Rules> Replica<R> {
 
     /// Handles one event, and appends the resulting effects to `fx`.
     pub fn step<L: DataLog>(&mut self, log: &mut L, event: Event<L::Batch>, fx: &mut Effects) {
+        if !self.rules.checks_steps() {
+            return self.handle(log, event, fx);
+        }
+        let (before, input, first) = (State::of(self, log), Input::of(&event, log), fx.len());
+        self.handle(log, event, fx);
+        Step { before, input, after: State::of(self, log), effects: &fx[first..] }.check();
+    }
+
+    fn handle<L: DataLog>(&mut self, log: &mut L, event: Event<L::Batch>, fx: &mut Effects) {
         variants::note(&event);
         if let Event::Timeout(timer) = &event {
             variants::note(timer);

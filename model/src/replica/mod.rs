@@ -24,6 +24,7 @@ mod producer_checks;
 mod progress;
 #[cfg(feature = "check")]
 mod projected;
+mod proof;
 mod query;
 mod recovery;
 mod role;

@@ -106,7 +106,7 @@ impl<R: Rules> Replica<R> {
             let epoch = if is_known { kept.epoch } else { log.last_epoch() };
             return self.on_diverging(log, EpochEnd { epoch, ..kept }, fx);
         }
-        // As the successor it is the only eligible replica, so a power failure must not take these records.
+        // As the successor it is eligible, so it must have these records as a member of the ISR has them.
         if log.flushed() < kept.end.min(log.end()) && !self.rules.injects(Bug::SuccessorUnflushed) {
             fx.push(Effect::Flush);
             return self.pause(fx);

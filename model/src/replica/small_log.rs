@@ -102,6 +102,10 @@ impl SmallLog {
         &self.records
     }
 
+    pub fn records_mut(&mut self) -> &mut [SmallRecord] {
+        &mut self.records
+    }
+
     /// The records from `from` on, as a leader's shell reads them for a follower.
     pub fn read(&self, from: Offset) -> SmallBatch {
         let skipped = (from.0 - i64::from(self.start)).max(0) as usize;
@@ -115,7 +119,12 @@ impl SmallLog {
     }
 
     pub fn flush(&mut self) {
-        self.flushed = self.end().0 as u8;
+        self.flush_to(self.end());
+    }
+
+    /// A flush that has begun when the log ended here.
+    pub fn flush_to(&mut self, end: Offset) {
+        self.flushed = end.0 as u8;
     }
 
     /// A power failure after which only the first `kept` of the unflushed records are left.

@@ -59,6 +59,10 @@ impl Waiting {
         self.0.iter().map(|waiter| waiter.end)
     }
 
+    pub(super) fn requests(&self) -> Vec<RequestId> {
+        self.0.iter().map(|waiter| waiter.request).collect()
+    }
+
     pub(super) fn len(&self) -> usize {
         self.0.len()
     }

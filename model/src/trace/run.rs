@@ -8,7 +8,7 @@ use super::frame::{ReadError, TraceFile};
 use super::machines::{RecordedStep, StepResult};
 use super::{AnyMachine, Entry, Header, Input, Outcome, Output, Start};
 use crate::collect::IndirectSort;
-use crate::{Incarnation, NodeId, Rules, Shipped};
+use crate::{Incarnation, NodeId, Rules, Shipped, proof};
 
 /// The files of one recording in order, as bytes. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -117,7 +117,7 @@ pub enum ReplayedEntry {
     LogFailed { input: Input },
 }
 
-/// A step whose result differs from the recording.
+/// A step whose result differs from the recording, or that no proof covers.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Divergence {
     pub kind: DivergenceKind,
@@ -131,6 +131,8 @@ pub enum DivergenceKind {
     LogCalls,
     Effects,
     State,
+    /// The step is as recorded, and breaks this condition of a [proof](crate::proof).
+    Proof(&'static str),
 }
 
 impl fmt::Display for Divergence {
@@ -138,6 +140,9 @@ impl fmt::Display for Divergence {
         let Divergence { kind, expected, got } = self;
         match kind {
             DivergenceKind::LogCalls => f.write_str("the machine called its log in another way"),
+            DivergenceKind::Proof(condition) => {
+                write!(f, "the step is no step of the proof, because it breaks: {condition}")
+            }
             DivergenceKind::Effects => {
                 write!(f, "effects: recorded {expected:016x}, now {got:016x}")
             }
@@ -295,8 +300,14 @@ impl<R: Rules> Replay<R> {
                     return Ok(replayed(name, ReplayedEntry::LogFailed { input }, running));
                 };
                 let noted = RecordedStep { moved, answers, is_thorough };
-                let (output, stepped) = running.step(input.clone(), noted).ok_or(wrong)?;
-                let divergence = compare(effects, state, &stepped);
+                let (step, findings) = proof::checked(|| running.step(input.clone(), noted));
+                let (output, stepped) = step.ok_or(wrong)?;
+                let unproved = findings.broken.map(|condition| Divergence {
+                    kind: DivergenceKind::Proof(condition),
+                    expected: 0,
+                    got: 0,
+                });
+                let divergence = compare(effects, state, &stepped).or(unproved);
                 Ok(replayed(name, ReplayedEntry::Stepped { input, output, divergence }, running))
             }
             Entry::End { why, .. } => {

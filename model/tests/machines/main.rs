@@ -7,6 +7,7 @@ mod broker;
 mod controller;
 mod fetchers;
 mod group;
+mod proofs;
 mod purge_points;
 mod quorum;
 mod round_trip;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use kraft_model::NodeId;
 use kraft_model::metadata::FormatLevel;
-use kraft_node::config::NodeConfig;
+use kraft_node::config::{FlushPolicy, NodeConfig};
 use kraft_node::descriptors::Descriptors;
 use kraft_node::supervisor::{NodeError, Threads, live};
 use kraft_storage::{Checkpoint, fs};
@@ -68,10 +68,10 @@ struct Running {
 }
 
 /// L6: whether the next process on this disk may report that it has lost nothing.
-fn is_intact(disk: &State) -> bool {
+fn has_lost_nothing(disk: &State) -> bool {
     Disk::insert(disk.clone());
     let mut dirs = LOG_DIRS.iter().map(Path::new).filter(|dir| fs::is_dir(dir));
-    dirs.all(|dir| kraft_storage::is_intact(dir).unwrap_or(false))
+    dirs.all(|dir| kraft_storage::has_lost_nothing(dir).unwrap_or(false))
 }
 
 fn is_disk_error(error: &NodeError) -> bool {
@@ -181,11 +181,11 @@ impl Node {
                 self.judge.interrupted(NodeId(self.id.into()));
             }
             // Without a registration since the last boot, a process cannot know that nothing is lost.
-            let reports_loss = !is_intact(&self.disk);
+            let reports_loss = !has_lost_nothing(&self.disk);
             if reports_loss || has_failed {
                 self.judge.may_report_loss(NodeId(self.id.into()));
             }
-            if has_lost_data || is_intact(&before) && !self.is_damaged {
+            if has_lost_data || has_lost_nothing(&before) && !self.is_damaged {
                 self.judge.would_report(NodeId(self.id.into()), reports_loss, has_lost_data);
             }
         }
@@ -225,8 +225,14 @@ impl Node {
         tracing::info!(node = self.id, "loses power");
         network.silence(self.address);
         self.end(network);
-        self.lose_records();
+        let flushes = self.config.roles.broker && self.config.flush == FlushPolicy::BeforeAck;
+        let is_harmless = flushes && !self.is_damaged && has_lost_nothing(&self.disk);
         self.disk = self.disk.after_power_failure(pick);
+        if is_harmless {
+            self.judge.lost_power(NodeId(self.id.into()), !has_lost_nothing(&self.disk));
+        } else {
+            self.lose_records();
+        }
         self.starts_at = starts_at;
     }
 

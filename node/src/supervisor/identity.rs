@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use kraft_base::trace::Origin;
-use kraft_config::NodeConfig;
+use kraft_config::{FlushPolicy, NodeConfig};
 use kraft_model::metadata::FormatLevel;
 use kraft_model::{BrokerEpoch, ClusterId, DirectoryId, Incarnation, ReplicaKey};
 use kraft_storage::fs::claims;
@@ -69,8 +69,9 @@ impl Identity {
         }
         let mut directories: Vec<LogDirectory> = Vec::new();
         for path in config.directories() {
-            let directory =
+            let mut directory =
                 LogDirectory::open(&path).map_err(|error| explain_loss(&path, error))?;
+            directory.flushes_before_ack = config.flush == FlushPolicy::BeforeAck;
             let found = directory.properties.node;
             if found != config.node_id {
                 let (found, configured) = (found.0, config.node_id.0);
@@ -127,10 +128,10 @@ impl Identity {
         self.data().iter().map(|directory| directory.properties.directory).collect()
     }
 
-    /// The broker epoch of the last process here, if no directory has lost anything that it wrote
+    /// The broker epoch of the last process here, if no directory has lost a record that it acknowledged
     /// (L6). Otherwise [`BrokerEpoch::NONE`].
     pub fn previous_epoch(&self) -> BrokerEpoch {
-        let mut epochs = self.data().iter().map(|directory| directory.intact);
+        let mut epochs = self.data().iter().map(|directory| directory.previous_epoch);
         // A stop is clean in all directories or in none. Otherwise one of them may be an older copy.
         let is_clean = |directory: &LogDirectory| directory.clean_stop.is_some();
         let is_mixed = self.data().iter().any(is_clean) && !self.data().iter().all(is_clean);
@@ -210,6 +211,35 @@ mod tests {
         assert_eq!(open().previous_epoch(), BrokerEpoch(3));
         LogDirectory::open(one).and_then(|it| it.close(BrokerEpoch(3))).expect("it is noted");
         assert_eq!(open().previous_epoch(), BrokerEpoch::NONE);
+    }
+
+    #[test]
+    fn only_a_process_that_flushes_before_it_acknowledges_keeps_its_epoch_in_a_power_failure() {
+        let home = tempfile::tempdir().expect("a directory for the test");
+        format(home.path(), ClusterId(1), NodeId(1)).expect("it is empty");
+        let flushing = || {
+            let settings = [("log.flush", "before-ack")];
+            let config = NodeConfig::on_loopback(NodeId(1), home.path(), &settings);
+            Identity::open(&config.expect("it is right")).expect("the directory is usable")
+        };
+        let lose_power = || kraft_storage::pretend_reboot(home.path()).expect("it is writable");
+        flushing().registered(BrokerEpoch(3)).expect("it is noted");
+        lose_power();
+        let second = flushing();
+        assert_eq!(second.previous_epoch(), BrokerEpoch(3));
+
+        // It is killed while it registers, before it has replaced the checkpoints.
+        second.registers(BrokerEpoch(3)).expect("it is noted");
+        let unfinished = Some(second.incarnation);
+        drop(second);
+        assert!(!is_intact(home.path()).expect("it is readable"));
+        let third = node(home.path());
+        assert_eq!((third.previous_epoch(), third.unfinished()), (BrokerEpoch(3), unfinished));
+
+        third.registered(BrokerEpoch(5)).expect("it is noted");
+        drop(third);
+        lose_power();
+        assert_eq!(flushing().previous_epoch(), BrokerEpoch::NONE);
     }
 
     #[test]

@@ -61,8 +61,8 @@ mod view;
 
 pub use cleaner::{CleanJob, Cleaned, CleaningOrder};
 pub use directory::{
-    LogDirectory, MetaProperties, format, format_as, format_voter, format_with, is_intact,
-    name_cluster, read_cluster_name, read_meta, restore_meta, set_quorum_epoch,
+    LogDirectory, MetaProperties, format, format_as, format_voter, format_with, has_lost_nothing,
+    is_intact, name_cluster, read_cluster_name, read_meta, restore_meta, set_quorum_epoch,
     write_empty_checkpoints,
 };
 pub use disk::dir_suffix::{DirSuffix, count_strays, was_partition};

@@ -18,8 +18,7 @@ pub(super) fn facts(findings: &Findings, finding: &Finding) -> Vec<Fact> {
     let mut facts = vec![Fact::new(
         "advice",
         if finding.is_sound() && finding.answer.evidence == Evidence::StoppedSearch {
-            "these settings are sound by the argument, which the search has not confirmed"
-                .to_owned()
+            "these settings should be sound, but the search has not confirmed that".to_owned()
         } else if finding.is_sound() {
             match settings.rules {
                 RuleSet::Kraft => "these settings are sound".to_owned(),
@@ -88,7 +87,7 @@ fn gain(settings: &Settings, then: &Improvement) -> String {
     } else if then.copies > settings.copies() && then.copies >= 2 {
         format!("each acknowledged record is then on at least {} brokers", then.copies)
     } else if then.change == Change::Flush {
-        "a power failure then takes no acknowledged record from a broker".to_owned()
+        "any number of brokers may then lose power".to_owned()
     } else if racks(settings, before) == 1 && racks(&changed, after) > 1 {
         "a loss of data in one rack then loses no record".to_owned()
     } else if matches!(then.change, Change::Racks(_) | Change::SpreadOverRacks) {

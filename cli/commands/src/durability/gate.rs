@@ -75,7 +75,7 @@ impl Survival {
 pub(super) fn reason(doubt: Doubt) -> &'static str {
     match doubt {
         Doubt::OutOfStates => "the search has reached its limit of states",
-        Doubt::Disagreement => "the argument and the model disagree",
+        Doubt::Disagreement => "the model disagrees with what the rules should withstand",
         Doubt::UnknownRack => "a replica's broker is down, so its rack is unknown",
         Doubt::UnknownMove => {
             "replicas are out of sync, and it is unknown whether they are being reassigned"

@@ -1,7 +1,8 @@
 //! The answers as JSON. The help of the command lists the fields.
 
 use kraft_check::durability::{
-    Action, Availability, BOUNDS, Evidence, FaultKind, Minimum, RuleSet, Severity, Story, StoryStep,
+    Action, Availability, BOUNDS, Evidence, FaultKind, Minimum, RuleSet, Severity, Story,
+    StoryStep, Tolerance, is_proved,
 };
 use kraft_durability::InternalTopic;
 use serde_json::{Value, json};
@@ -79,7 +80,11 @@ fn answer(findings: &Findings, finding: &Finding) -> Value {
         let story = if *told == Told::Faults { "loss" } else { "data_loss" };
         json!({ "story": story, "lost": played.end.is_ok(), "seen": played.seen, "end": end })
     });
+    let tolerance = Tolerance::of(settings, answer.data_loss.none_below);
     let data_loss = json!({
+        "proved": is_proved(settings) && tolerance.is_some(),
+        "tolerated_lost_disks": tolerance.map(|it| it.lost_disks),
+        "tolerates_all_power_failures": tolerance.is_some_and(|it| it.power_failures.is_none()),
         "fewest": finding.fewest(Told::DataLosses).exactly(),
         "no_loss_below": answer.data_loss.none_below,
         "survives": survives(Told::DataLosses),

@@ -38,7 +38,7 @@ use today::Today;
 /// without_known_rack}, internal_topics: [{topic, replication_factor, min_insync_replicas,
 /// fewest_data_losses, brokers_down}], answers: [{topics, replicas, racks, min_insync_replicas, acks,
 /// unclean_leader_election, flush, rules, rules_note, data_loss: {fewest, no_loss_below, survives,
-/// harmless_faults, loss}, evidence, sound, fewest_faults, no_loss_below, survives, copies,
+/// proved, tolerated_lost_disks, tolerates_all_power_failures, harmless_faults, loss}, evidence, sound, fewest_faults, no_loss_below, survives, copies,
 /// brokers_down, writes_without_a_rack, states, seconds, loss: {faults, kinds, record, playable, steps:
 /// [{text, action, brokers, record, leader, isr, fenced, logs}]}, improvements: [{change,
 /// fewest_data_losses, price, faults, kinds, copies, brokers_down}], demonstration: {story, lost, seen,

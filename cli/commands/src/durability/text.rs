@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use kraft_admin::system;
 use kraft_check::durability::{
     Action, Answer, Availability, BOUNDS, Evidence, Minimum, RACING_FAULTS, RuleSet,
-    SEARCHED_REPLICAS, Settings, Story,
+    SEARCHED_REPLICAS, Settings, Story, Tolerance, is_proved,
 };
 use kraft_durability::{InternalTopic, Question, flush_setting};
 use kraft_model::collect::CollectByInsert;
@@ -129,7 +129,22 @@ pub(super) fn facts(findings: &Findings, finding: &Finding) -> Vec<Fact> {
             Err(why) => add("not played", why.clone()),
         }
     }
-    if let Some(covered) = coverage(&finding.answer) {
+    if let Some(Tolerance { power_failures, lost_disks }) =
+        Tolerance::of(settings, finding.answer.data_loss.none_below)
+    {
+        let brokers = |count: u8| counted(count.into(), "broker");
+        add(
+            "power",
+            match power_failures {
+                None => "any number of brokers may lose power, also at once".to_owned(),
+                Some(count) => {
+                    format!("{} may lose power. That counts as a lost disk", brokers(count))
+                }
+            },
+        );
+        add("disks", format!("{} may lose a disk", brokers(lost_disks)));
+    }
+    if let Some(covered) = coverage(settings, &finding.answer) {
         add("covered", covered);
     }
     if !findings.told(finding).contains(&Told::Faults) {
@@ -170,7 +185,7 @@ fn warnings(findings: &Findings, settings: &Settings) -> impl Iterator<Item = &'
 }
 
 /// What rules out milder losses. `None` if there are none.
-fn coverage(answer: &Answer) -> Option<String> {
+fn coverage(settings: &Settings, answer: &Answer) -> Option<String> {
     let states = grouped(answer.states as u64);
     if answer.evidence == Evidence::StoppedSearch {
         return Some(format!(
@@ -180,7 +195,12 @@ fn coverage(answer: &Answer) -> Option<String> {
     if answer.data_loss.none_below == 0 && answer.none_below == 0 {
         return None;
     }
-    let mut text = "an argument about the ISR rules out a loss with fewer faults".to_owned();
+    let mut text = String::from(match is_proved(settings) {
+        true => "the theorem about replication rules out a loss with fewer faults",
+        false => {
+            "no theorem covers these settings. Their rules should allow no loss with fewer faults"
+        }
+    });
     if answer.evidence == Evidence::Argument {
         text += &format!(
             ". Searches confirm it for up to {SEARCHED_REPLICAS} replicas, and none has run for this size"
@@ -221,7 +241,7 @@ fn coverage(answer: &Answer) -> Option<String> {
 /// A word on brokers that lose their data together, where one alone may.
 fn shared_power(settings: &Settings, minimum: Minimum) -> Option<String> {
     let brokers = usize::from(minimum.unclean_stops);
-    if brokers < 2 {
+    if brokers < 2 || (settings.flush && !has_racks(settings)) {
         return None;
     }
     Some(match settings.racks_with(brokers) {

@@ -189,7 +189,7 @@ impl Today {
         if let Some(weakest) = self.asked().min_by_key(|partition| partition.minimum.data_losses) {
             let (tolerance, name) = (tolerance(weakest.minimum.data_losses), named(&weakest.name));
             facts.push(Fact::new("data loss", visible(&format!(
-                "{tolerance}, in the weakest partitions that were asked for, such as {name}. This follows from their ISRs and ELRs by the argument, without a search"
+                "{tolerance}, in the weakest partitions that were asked for, such as {name}. This follows from their ISRs and ELRs, without a search"
             ))));
         }
         facts.push(Fact::new("rules", text::rules(self.outage.rules, self.outage.knows_rules)));
@@ -228,7 +228,7 @@ impl Today {
     }
 }
 
-/// The argument is all that counts here, and what it allows fails.
+/// The minimum is all that counts here, and what it allows fails.
 fn survival(partition: &PartitionOutage, gate: Gate) -> Survival {
     let fewest = match gate {
         Gate::DataLosses(_) => partition.minimum.data_losses,

@@ -1,7 +1,7 @@
 //! The model's name, its bounds and its steps in words.
 
-use crate::Checked;
 use crate::scene::Scene;
+use crate::{Checked, StepCheck};
 
 use super::config::ClusterModel;
 use super::state::{BROKERS, Budget, State};
@@ -52,5 +52,16 @@ impl Checked for ClusterModel {
 
     fn rule_of(&self, property: &str) -> &'static str {
         describe::rule(property)
+    }
+
+    fn step_check(&self) -> StepCheck {
+        let replicas =
+            self.targets.iter().flatten().fold(self.replicas.len(), |it, to| it.min(to.len()));
+        let copies = replicas.min(self.min_isr as usize);
+        if usize::from(self.left.lossy_stops) < copies {
+            StepCheck::Strict
+        } else {
+            StepCheck::MayDepart
+        }
     }
 }

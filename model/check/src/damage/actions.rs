@@ -26,8 +26,8 @@ pub enum Action {
     /// The broker stops, and is fenced.
     Stop(usize),
     Harm(usize, Harm),
-    /// A stopped broker loses its high watermark. Only in preludes.
-    Forget(usize),
+    /// A stopped broker loses power, and with it its high watermark and its eligibility. Only in preludes.
+    Reboot(usize),
     /// The broker starts, registers, and is unfenced.
     Start(usize),
     /// The idempotent producer sends its last record again.
@@ -49,10 +49,13 @@ pub enum Harm {
     RolledBack,
     /// The copy has the first record.
     OneRecordLeft,
+    /// A power failure takes all records, and leaves the broker its place as the last known leader.
+    LostTail,
 }
 
 const INTACT: Restart =
     Restart { is_intact: true, has_log: true, has_any_loss: false, is_rolled_back: false };
+const REBOOTED: Restart = Restart { is_intact: false, ..INTACT };
 
 impl State {
     pub fn list_actions(&self, model: &DamageModel, actions: &mut Vec<Action>) {
@@ -126,8 +129,8 @@ impl State {
                 self.controller.fence(index);
             }
             Action::Harm(index, harm) => self.harm(index, harm),
-            Action::Forget(index) => {
-                let Broker { stopped, log, .. } = self.brokers[index];
+            Action::Reboot(index) => {
+                let (stopped, log) = (Some(REBOOTED), self.brokers[index].log);
                 self.brokers[index] =
                     Broker { stopped, ..Broker::new(index, self.rules, log, log.start()) };
             }
@@ -179,7 +182,7 @@ impl State {
     }
 
     /// A follower may lose a committed record if the leader has committed another one at its offset. It may also if it
-    /// does not know that the record is committed, unless the leader is the broker with the older disk or its stand-in,
+    /// does not know that the record is committed, unless the leader is the broker with the older disk or comes from an unclean election,
     /// and no new record of theirs has reached a second replica.
     fn judge_truncation(&mut self, before: &Broker, follower: usize, leader: usize) {
         let (log, epoch) =
@@ -204,12 +207,25 @@ impl State {
         self.controller.report(index, report);
         let is_elected = self.controller.partition.leader != before;
         match report.finding {
-            Finding::Lacks { .. } if is_elected => {
-                self.history.stand_in = Some(self.controller.partition.leader_epoch);
-            }
+            Finding::Lacks { .. } => self.history.has_handed_over |= is_elected,
             Finding::Damaged => self.history.has_given_way |= is_elected,
-            _ => self.history.has_compared_logs |= is_elected,
+            _ if is_elected => {
+                self.history.has_compared_logs = true;
+                self.history.has_compared_diverged_logs |= self.logs_have_diverged();
+            }
+            _ => {}
         }
+        if is_elected && self.controller.partition.recovering {
+            self.history.stand_in = Some(self.controller.partition.leader_epoch);
+        }
+    }
+
+    fn logs_have_diverged(&self) -> bool {
+        let differ = |one: &SmallLog, other: &SmallLog| {
+            let mut offsets = (0..one.end().0).map(Offset);
+            offsets.any(|at| one.at(at).zip(other.at(at)).is_some_and(|(own, its)| own != its))
+        };
+        self.brokers.iter().any(|one| self.brokers.iter().any(|other| differ(&one.log, &other.log)))
     }
 
     fn delete(&mut self, index: usize) {
@@ -229,8 +245,9 @@ impl State {
             Harm::Lost => Restart { has_log: false, has_any_loss: true, ..INTACT },
             Harm::Vanished => Restart { has_log: false, ..INTACT },
             Harm::RolledBack | Harm::OneRecordLeft => INTACT,
+            Harm::LostTail => REBOOTED,
         };
-        self.history.rolled_back = (restart == INTACT).then_some(index);
+        self.history.rolled_back = restart.has_log.then_some(index);
         let mut log = SmallLog::default();
         if harm == Harm::OneRecordLeft {
             log = self.brokers[index].log;

@@ -25,7 +25,7 @@ pub(super) const ROLLBACK: DamageModel = DamageModel {
     min_isr: 2,
     leader_epochs: 4,
     harms: &[Harm::RolledBack],
-    witnesses: &[("a leader resigns for a follower", |_, it| it.history.stand_in.is_some())],
+    witnesses: &[("a leader resigns for a follower", |_, it| it.history.has_handed_over)],
     ..LOSS
 };
 
@@ -68,12 +68,12 @@ const DELETION: DamageModel = DamageModel {
     ..ROLLBACK
 };
 
-/// A leader on an older copy may resign for a replica with an uncommitted record, before the one with the committed
-/// record returns.
+/// Both eligible replicas have lost power. A replica with an uncommitted record may be elected, before the one with the
+/// committed record returns.
 const STAND_IN: DamageModel = DamageModel {
     name: "damage-stand-in",
     leader_epochs: 7,
-    left: Budget { appends: 3, stops: 3, ..LOSS.left },
+    left: Budget { appends: 3, stops: 4, ..LOSS.left },
     prelude: &[
         Action::Append(0),
         Action::Stop(0),
@@ -83,9 +83,11 @@ const STAND_IN: DamageModel = DamageModel {
         Action::Fetch(2),
         Action::Fetch(2),
         Action::Stop(2),
-        Action::Forget(2),
+        Action::Reboot(2),
         Action::Stop(1),
-        Action::Harm(1, Harm::RolledBack),
+        Action::Harm(1, Harm::LostTail),
+        Action::Start(2),
+        Action::Stop(2),
     ],
     ..ROLLBACK
 };

@@ -114,7 +114,8 @@ impl Controller {
             in_controlled_shutdown: false,
         };
         let both = [(MAIN, &self.partition, self.policy()), (OTHER, &self.other, self.policy())];
-        let of_log = |id| Restart { has_log: restart.has_log || id == OTHER, ..restart };
+        let unharmed = Restart { is_intact: true, has_log: true, ..restart };
+        let of_log = |id| if id == OTHER { unharmed } else { restart };
         for record in replace_process(new, both, of_log, self, self.rules) {
             self.replay(&record);
         }

@@ -3,10 +3,10 @@
 use kraft_model::invariant::replica::electable;
 use kraft_model::log::Log;
 
-use crate::Checked;
 use crate::frame::{after_given, rule_of};
 use crate::observed::Observed;
 use crate::scene::{Node, Scene, lacking};
+use crate::{Checked, StepCheck};
 
 use super::DamageModel;
 use super::actions::{Action, Harm};
@@ -61,6 +61,13 @@ impl Checked for DamageModel {
     fn rule_of(&self, property: &str) -> &'static str {
         rule_of(INVARIANTS, property)
     }
+
+    fn step_check(&self) -> StepCheck {
+        // A loss that the controller learns of is part of the proof.
+        let all_show = self.harms.iter().all(|it| matches!(it, Harm::Lost | Harm::Vanished));
+        let is_covered = all_show && i32::from(self.left.harms) < self.min_isr;
+        if self.left.harms == 0 || is_covered { StepCheck::Strict } else { StepCheck::MayDepart }
+    }
 }
 
 fn broker(index: usize, Broker { stopped, replica, log, has_hole }: &Broker) -> Node {
@@ -91,7 +98,10 @@ fn sentence(action: Action) -> String {
         Action::Harm(index, Harm::OneRecordLeft) => {
             format!("the disk of broker {index} is rolled back to its first record")
         }
-        Action::Forget(index) => format!("broker {index} loses its high watermark"),
+        Action::Reboot(index) => format!("broker {index} loses power, but no record"),
+        Action::Harm(index, Harm::LostTail) => {
+            format!("broker {index} loses power, and its records")
+        }
         Action::Start(index) => format!("broker {index} starts and registers"),
         Action::Resend(index) => {
             format!("the producer sends its last record again to broker {index}")

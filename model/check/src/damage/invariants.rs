@@ -10,7 +10,7 @@ use crate::observed::has_each_record_once;
 use super::DamageModel;
 use super::state::{Broker, State};
 
-pub(super) const KEPT: &str = "after a loss that shows, every electable replica has all committed records that any replica has";
+pub(super) const KEPT: &str = "after a loss that shows, electable replicas have all that is left, unless no replica was eligible and the logs had diverged";
 pub(super) const TRUNCATED: &str =
     "no follower truncates a committed record while a leader can be known to lack it";
 pub(super) const OTHER: &str = "a partition whose logs are complete keeps an electable replica";
@@ -30,6 +30,7 @@ pub(super) const INVARIANTS: &[Invariant<DamageModel>] = &[
                 committed.clone().all(|at| at < broker.log.start() || held.contains(&at))
             };
             state.history.rolled_back.is_some()
+                || state.history.has_compared_diverged_logs
                 || committed.clone().all(|at| state.is_kept(at)) && candidates(state).all(has_all)
         },
         "D1, D2: a replica without its log is not electable, and the longest log is elected",

@@ -59,14 +59,17 @@ pub struct History {
     /// The highest start that a leader has chosen, and the highest that a client was told.
     pub chosen_start: Offset,
     pub confirmed_start: Offset,
-    /// The broker whose disk is an older copy.
+    /// The broker whose log is shorter without showing it.
     pub rolled_back: Option<usize>,
     /// A follower has truncated a committed record although something showed that the leader was wrong.
     pub has_truncated: bool,
     /// A follower has copied a new record from that broker or its stand-in.
     pub has_spread: bool,
     pub has_compared_logs: bool,
-    /// The last leader epoch that began because a leader has resigned.
+    /// The logs that the controller compared had diverged. Their ends do not show which one has the committed records.
+    pub has_compared_diverged_logs: bool,
+    pub has_handed_over: bool,
+    /// The last leader epoch that began with an unclean election.
     pub stand_in: Option<LeaderEpoch>,
     /// The sequence number of the idempotent producer's next record. Other producers have none.
     pub sequence: Option<u8>,

@@ -7,12 +7,12 @@ use kraft_model::limits::MAX_REPLICAS;
 use kraft_model::replica::Acks;
 
 use super::answer::Answer;
-use super::argument::Minimum;
 use super::fault::Severity;
 use super::model::{DurabilityModel, Scope};
 use super::outage::Availability;
 use super::plots;
 use super::settings::{Placement, RuleSet, Settings};
+use super::theorem::Minimum;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Change {

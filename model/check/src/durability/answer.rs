@@ -1,6 +1,8 @@
-//! What the argument, the plots, the searches and the walks show together about one question.
+//! What the theorem, the plots, the searches and the walks show together about one question.
 
-use super::argument::Minimum;
+use super::theorem::{Minimum, Tolerance, is_proved};
+use kraft_model::proof::Findings;
+
 use super::fault::FaultKind;
 use super::model::{DurabilityModel, Scope};
 use super::outage::Availability;
@@ -84,13 +86,17 @@ pub fn answer(settings: &Settings, limits: &SearchLimits) -> Answer {
         brokers_down: availability.brokers_down,
         writes_without_a_rack: availability.without_a_rack,
     };
-    if let Some(brokers) = minimum.data_losses.checked_sub(1) {
-        answer.data_loss.walked = walk(settings, FaultKind::PowerFailure, brokers, 0..WALKS);
-        if let Some(story) = answer.data_loss.walked.loss.clone() {
-            // The argument is wrong for these machines, so it rules out nothing.
-            answer.data_loss.story = Some(story);
+    if let Some(tolerance) = Tolerance::of(settings, minimum.data_losses) {
+        let rare =
+            tolerance.power_failures.map_or(FaultKind::LostDisk, |_| FaultKind::PowerFailure);
+        let walked = walk(settings, rare, tolerance.lost_disks, 0..WALKS);
+        let leaves_proof = is_proved(settings) && walked.findings != Findings::default();
+        if walked.loss.is_some() || leaves_proof {
+            // The minimum is wrong for these machines, so it rules out nothing.
+            answer.data_loss.story = walked.loss.clone().or(answer.data_loss.story);
             (answer.data_loss.none_below, answer.none_below) = (0, 0);
         }
+        answer.data_loss.walked = walked;
     }
     if settings.replicas.len() <= SEARCHED_REPLICAS {
         answer.evidence = Evidence::Search;

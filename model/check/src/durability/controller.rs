@@ -2,6 +2,7 @@
 //!
 //! This is the only file that tells the rules of Apache Kafka from those of kraft.
 
+use kraft_model::broker::LastProcess;
 use kraft_model::inline::Nodes;
 use kraft_model::metadata::partition::{
     Brokers, Cause, Election, LogEnd, Policy, Restart, alter, change, refusal, reported,
@@ -118,7 +119,7 @@ impl Controller {
         &mut self,
         index: usize,
         request: Request,
-        rules: RuleSet,
+        settings: &Settings,
     ) -> Result<(), ErrorCode> {
         let Registration { broker, epoch, .. } = self.registrations[index];
         match request {
@@ -134,7 +135,7 @@ impl Controller {
             }
             Request::Prefer => self.apply(Cause::Elect(Election::Preferred)),
             Request::Register(trouble) => {
-                self.apply(self.cause_of_restart(broker, trouble, rules));
+                self.apply(self.cause_of_restart(broker, trouble, settings));
                 let epoch = BrokerEpoch(epoch.0 + 1);
                 self.registrations[index] =
                     Registration { broker, epoch, is_fenced: true, reported: None };
@@ -158,14 +159,18 @@ impl Controller {
         Ok(())
     }
 
-    fn cause_of_restart(&self, broker: NodeId, trouble: Trouble, rules: RuleSet) -> Cause {
-        let restart = Restart {
+    fn cause_of_restart(&self, broker: NodeId, trouble: Trouble, settings: &Settings) -> Cause {
+        let last = LastProcess {
             is_intact: matches!(trouble, Trouble::Crashed | Trouble::Stopped),
+            has_flushed_before_ack: settings.flush,
+        };
+        let restart = Restart {
+            is_intact: last.has_lost_nothing(NO_BUG),
             has_log: trouble != Trouble::LostDisk,
             has_any_loss: trouble == Trouble::LostDisk,
             is_rolled_back: false,
         };
-        match rules {
+        match settings.rules {
             RuleSet::Kraft => restart.cause(broker, &self.partition, NO_BUG),
             RuleSet::Kafka if trouble != Trouble::Stopped => Cause::LostTail(broker),
             RuleSet::Kafka | RuleSet::KafkaWithoutElr => Cause::Left(broker),

@@ -1,10 +1,11 @@
 //! Steps the machines of a state, and carries the messages between them.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use kraft_model::log::Log;
 use kraft_model::metadata::partition::Brokers;
+use kraft_model::proof::Findings;
 use kraft_model::replica::small_log::{SmallBatch, SmallLog};
 use kraft_model::replica::{
     Effect, Effects, Event, Fetch, Fetched, Origin, Producers, Replica, Timer,
@@ -38,12 +39,23 @@ pub(super) struct Machines<'a> {
     settings: &'a Settings,
     steps: RefCell<Memo<Broker, Input, Rc<Effects>>>,
     decisions: RefCell<Decisions>,
+    pub findings: Cell<Findings>,
 }
 
 impl Machines<'_> {
     pub(super) fn new(settings: &Settings) -> Machines<'_> {
         let (steps, decisions) = (Memo::new(CACHE_BITS), Memo::new(CACHE_BITS));
-        Machines { settings, steps: RefCell::new(steps), decisions: RefCell::new(decisions) }
+        let (steps, decisions) = (RefCell::new(steps), RefCell::new(decisions));
+        Findings::take();
+        Machines { settings, steps, decisions, findings: Cell::default() }
+    }
+
+    /// Many stories leave the proof on purpose, and a step with pending findings would not be cached.
+    fn keep_findings(&self) {
+        let (earlier, new) = (self.findings.get(), Findings::take());
+        let (broken, departure) =
+            (earlier.broken.or(new.broken), earlier.departure.or(new.departure));
+        self.findings.set(Findings { broken, departure });
     }
 
     /// A partition without records, in which each follower has fetched from the leader.
@@ -168,7 +180,11 @@ impl Machines<'_> {
     }
 
     fn ask(&self, state: &mut State, index: usize, request: Request) -> Result<(), ErrorCode> {
-        let decide = |known: &mut Controller, _| known.decide(index, request, self.settings.rules);
+        let decide = |known: &mut Controller, _| {
+            let answer = known.decide(index, request, self.settings);
+            self.keep_findings();
+            answer
+        };
         self.decisions.borrow_mut().step(&mut state.controller, (index, request), decide)
     }
 
@@ -178,7 +194,11 @@ impl Machines<'_> {
 
     /// Changes one broker, and notes which records it acknowledges.
     fn give(&self, state: &mut State, index: usize, input: Input) -> Rc<Effects> {
-        let handle = |broker: &mut Broker, input| Rc::new(self.handle(broker, input));
+        let handle = |broker: &mut Broker, input| {
+            let effects = self.handle(broker, input);
+            self.keep_findings();
+            Rc::new(effects)
+        };
         let effects = self.steps.borrow_mut().step(&mut state.hosts[index].broker, input, handle);
         for effect in effects.iter() {
             if let Effect::ProduceResponse { request, result: Ok(_) } = effect {

@@ -1,7 +1,7 @@
 //! Finds out which faults lose an acknowledged record of a partition with given settings.
 //!
 //! ```text
-//!               ┌─▶ argument: what a loss takes at least ───────────────┐
+//!               ┌─▶ theorem: what a loss takes at least ────────────────┐
 //!   Settings ───┤                ┌─▶ plots: stories that take no more ──┼─▶ Answer ─▶ advice
 //!               └─▶ the model ───┼─▶ search: all orders, small sizes ───┤
 //!                                └─▶ walks: long random orders ─────────┘
@@ -13,11 +13,10 @@
 //!
 //! A *data loss* is a power failure or a lost disk of one broker. All other faults are *harmless*: they take no record from a log.
 //!
-//! Read on: [`answer()`], then `argument.rs` and `model.rs`.
+//! Read on: [`answer()`], then `theorem.rs` and `model.rs`.
 
 mod advice;
 mod answer;
-mod argument;
 mod controller;
 mod fault;
 mod machines;
@@ -29,15 +28,16 @@ mod search;
 mod settings;
 mod state;
 mod story;
+mod theorem;
 mod walk;
 
 pub use advice::{Change, Improvement, changes_until_sound, improvements};
 pub use answer::{Answer, BOUNDS, DataLoss, Evidence, RACING_FAULTS, SEARCHED_REPLICAS, answer};
-pub use argument::Minimum;
 pub use fault::{FaultKind, Severity};
 pub use model::Action;
 pub use outage::{Availability, Service, Today};
 pub use search::{End, SearchBounds, search_data_losses, search_faults};
 pub use settings::{Placement, RuleSet, Settings};
 pub use story::{Expectation, Story, StoryStep};
+pub use theorem::{Minimum, Tolerance, is_proved};
 pub use walk::{Walked, walk};

@@ -3,6 +3,7 @@
 use kraft_model::NodeId;
 use kraft_model::inline::Nodes;
 use kraft_model::metadata::partition::Brokers;
+use kraft_model::proof::Findings;
 
 use super::controller::Request;
 use super::fault::{FaultKind, Trouble};
@@ -87,6 +88,11 @@ impl DurabilityModel<'_> {
         }
         let machines = Machines::new(settings);
         DurabilityModel { settings, scope, initial: machines.healthy(), machines, targets }
+    }
+
+    /// What the check of steps has found in all steps so far.
+    pub(super) fn findings(&self) -> Findings {
+        self.machines.findings.get()
     }
 
     pub(super) fn actions(&self, state: &State, pace: Pace) -> Vec<Action> {

@@ -5,9 +5,9 @@ use kraft_model::inline::Nodes;
 use kraft_model::metadata::{Partition, effective_min_isr};
 use kraft_model::replica::Acks;
 
-use super::argument::Minimum;
 use super::controller::Controller;
 use super::settings::{RuleSet, Settings};
+use super::theorem::Minimum;
 
 /// A partition as a cluster shows it.
 #[derive(Clone, Copy, Debug)]
@@ -95,7 +95,7 @@ impl Today {
         let in_the_way = if may_elect_stale { holders.intersect(&self.active) } else { holders };
         let mut among = settings.clone();
         among.replicas.retain(|replica| in_the_way.contains(&replica.broker));
-        // As in the argument, a planned restart takes one of them away.
+        // As in [`Minimum::of`], a planned restart takes one of them away.
         let relied_on =
             if settings.rules == RuleSet::KafkaWithoutElr { 1 } else { settings.copies() };
         let spared = usize::from(may_elect_stale || isr.len() > relied_on);

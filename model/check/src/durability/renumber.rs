@@ -1,25 +1,14 @@
-//! Gives the epochs of a state the smallest numbers in the same order. So a cluster that has healed is the one from before its
-//! faults, and a search need not visit all its states again.
-
-use kraft_model::NodeId;
-use kraft_model::limits::MAX_REPLICAS;
-use kraft_model::log::Log;
-use kraft_model::replica::EpochMut;
-use kraft_model::replica::small_log::{SmallBatch, SmallLog};
+//! [Renumbers](crate::renumber) the epochs of a state, so that a search need not visit the states of a healed cluster again.
 
 use super::controller::Controller;
 use super::settings::Settings;
 use super::state::State;
 use crate::memo::Memo;
+use crate::renumber::Used;
 use crate::replica::Broker;
 
 /// The caches have 2 to the power of this number of slots.
 const CACHE_BITS: u32 = 16;
-const COUNTERS: usize = 2 + MAX_REPLICAS;
-
-/// A bit for each number in use: of the leader epoch, of the partition epoch, and of each broker's epoch.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Default)]
-struct Used([u32; COUNTERS]);
 
 pub(super) struct Renumbering<'a> {
     settings: &'a Settings,
@@ -41,59 +30,15 @@ impl Renumbering<'_> {
 
     /// Returns the numbers in use. With `ranks`, it also replaces each by its rank among those.
     fn pass(&mut self, state: &mut State, ranks: Option<Used>) -> Used {
-        let settings = self.settings;
+        let index_of = |broker| self.settings.index_of(broker);
         let mut used = self.controllers.step(&mut state.controller, ranks, |controller, ranks| {
-            pass_over(settings, ranks, |visit| controller.visit_epochs(visit))
+            Used::pass_over(ranks, index_of, |visit| controller.visit_epochs(visit))
         });
         for host in &mut state.hosts {
-            let own = self.brokers.step(&mut host.broker, ranks, |broker, ranks| {
-                pass_over(settings, ranks, |visit| visit_epochs(broker, visit))
-            });
-            used.0.iter_mut().zip(own.0).for_each(|(all, own)| *all |= own);
+            used.add(&self.brokers.step(&mut host.broker, ranks, |broker, ranks| {
+                Used::pass_over(ranks, index_of, |visit| broker.visit_epochs(visit))
+            }));
         }
         used
     }
-}
-
-fn pass_over(
-    settings: &Settings,
-    ranks: Option<Used>,
-    part: impl FnOnce(&mut dyn FnMut(EpochMut<'_>)),
-) -> Used {
-    let mut used = Used::default();
-    let mut renumber = |counter: usize, number: i64| {
-        // A negative number stands for no epoch.
-        let Ok(number) = u32::try_from(number) else { return number };
-        let bit = 1_u32.checked_shl(number).expect("one step raises an epoch only a few times");
-        used.0[counter] |= bit;
-        i64::from(ranks.map_or(number, |ranks| (ranks.0[counter] & (bit - 1)).count_ones()))
-    };
-    let counter_of = |broker: NodeId| 2 + settings.index_of(broker);
-    part(&mut |epoch| match epoch {
-        EpochMut::Leader(epoch) => *epoch = renumber(0, (*epoch).into()) as i32,
-        EpochMut::Partition(epoch) => epoch.0 = renumber(1, epoch.0.into()) as i32,
-        EpochMut::Broker(broker, epoch) => epoch.0 = renumber(counter_of(broker), epoch.0),
-    });
-    used
-}
-
-impl Used {
-    fn has_gap(&self) -> bool {
-        self.0.iter().any(|bits| bits.trailing_ones() != bits.count_ones())
-    }
-}
-
-fn visit_epochs(broker: &mut Broker, visit: &mut dyn FnMut(EpochMut<'_>)) {
-    broker.replica.visit_epochs(visit);
-    let mut log = SmallLog::default();
-    for mut record in broker.log.records().iter().copied() {
-        let mut epoch = record.epoch.into();
-        visit(EpochMut::Leader(&mut epoch));
-        record.epoch = epoch as u8;
-        log.append(SmallBatch { base: 0, records: [record].into_iter().collect() });
-        if log.end() <= broker.log.flushed() {
-            log.flush();
-        }
-    }
-    broker.log = log;
 }

@@ -4,6 +4,7 @@ use std::hash::Hasher;
 use std::ops::Range;
 
 use kraft_model::inline::Nodes;
+use kraft_model::proof::Findings;
 
 use super::fault::FaultKind;
 use super::model::{Action, DurabilityModel, Pace, Scope};
@@ -25,6 +26,8 @@ pub struct Walked {
     pub harmless_faults: usize,
     /// The walks end with the first loss.
     pub loss: Option<Story>,
+    /// What the check of steps has found in them.
+    pub findings: Findings,
 }
 
 /// Takes a walk for each seed. In each, the faults from `rare` on hit only so many `brokers`, but as often as chance has it.
@@ -35,6 +38,7 @@ pub fn walk(settings: &Settings, rare: FaultKind, brokers: u8, seeds: Range<u64>
         let (steps, has_lost) = walker.run();
         let is_harmless = |step: &&Step| step.action.fault().is_some_and(|kind| !kind.loses_data());
         walked.walks += 1;
+        walked.findings = model.findings();
         walked.harmless_faults += steps.iter().filter(is_harmless).count();
         if has_lost {
             walked.loss = Some(Story::shortened(&model, steps));

@@ -140,7 +140,7 @@ impl ReplicaModel {
             Action::Restart { broker } => {
                 let index = usize::from(broker);
                 let stop = state.brokers[index].stop.unwrap_or(Stop::Clean);
-                stays(&|it| it.register(index, stop, self.rules))
+                stays(&|it| it.register(index, stop, self.flush, self.rules))
             }
             Action::Report { broker } => {
                 let index = usize::from(broker);

@@ -273,7 +273,8 @@ impl ReplicaModel {
     /// The process ends. Its connections break, but an AlterPartition that it has sent can still
     /// arrive.
     fn go_down(&self, state: &mut State, index: usize, stop: Stop) {
-        state.brokers[index].change(|broker| broker.go_down(index, stop, self.rules));
+        let checkpoint = state.brokers[index].replica.high_watermark();
+        state.brokers[index].change(|broker| broker.go_down(index, stop, checkpoint, self.rules));
         state.change_shells(|shells| shells.brokers[index] = Shell::default());
         if matches!(state.alters[index].as_deref(), Some(AlterMessage::Response { .. })) {
             state.alters[index] = None;
@@ -289,7 +290,7 @@ impl ReplicaModel {
         let Some(stop) = state.brokers[index].stop else { return };
         state.brokers[index].change(|broker| broker.stop = None);
         state.alters[index] = None;
-        state.controller.change(|it| it.register(index, stop, self.rules));
+        state.controller.change(|it| it.register(index, stop, self.flush, self.rules));
         self.replay(state, index);
     }
 

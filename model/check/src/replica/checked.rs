@@ -1,8 +1,8 @@
 //! The model's name, its bounds and its steps in words.
 
-use crate::Checked;
 use crate::frame::{after_given, old_level};
 use crate::scene::Scene;
+use crate::{Checked, StepCheck};
 
 use super::controller::{BROKERS, MIN_ISR};
 use super::state::{Budget, State};
@@ -52,5 +52,9 @@ impl Checked for ReplicaModel {
 
     fn rule_of(&self, property: &str) -> &'static str {
         describe::rule(property)
+    }
+
+    fn step_check(&self) -> StepCheck {
+        StepCheck::Strict
     }
 }

@@ -1,12 +1,12 @@
 //! The configurations of the model, and their bounds.
 
-use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
+use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation, step_mutation};
 use kraft_model::LeaderEpoch;
 use kraft_model::metadata::FormatLevel;
 
 use super::shell::ShellBudget;
 use super::state::Budget;
-use super::{Action, COMPARES, RESIGNS, Witness};
+use super::{Action, RESIGNS, Witness};
 
 /// One configuration of the model.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -142,8 +142,8 @@ const LATE_OBJECTION: ReplicaModel = ReplicaModel {
     ..NO_FAULTS
 };
 
-/// A restarted leader from the ELR has resigned for its predecessor, which has an uncommitted record. That one is then the only
-/// eligible replica, and the others are fenced. One power failure must still lose nothing.
+/// A restarted leader from the ELR has resigned for its predecessor, which has an uncommitted record. That one is then alone
+/// in the ISR, and the others are fenced. One power failure must still lose nothing.
 const SUCCESSOR: ReplicaModel = ReplicaModel {
     name: "replica-successor",
     max_leader_epoch: LeaderEpoch(4),
@@ -171,13 +171,17 @@ const SUCCESSOR: ReplicaModel = ReplicaModel {
     ..NO_FAULTS
 };
 
-/// All brokers lose power, so no replica is eligible. The longest log has every acknowledged record (D2).
+/// The same, before the predecessor fetches.
+const BEFORE_HANDOVER: ReplicaModel =
+    ReplicaModel { prelude: SUCCESSOR.prelude.split_at(13).0, ..SUCCESSOR };
+
+/// All brokers lose power. They have flushed before they acknowledged, so they stay eligible (L6).
 pub(super) const OUTAGE: ReplicaModel = ReplicaModel {
     name: "replica-outage",
     flush: true,
     max_leader_epoch: LeaderEpoch(4),
     left: Budget { appends: 1, lossy_stops: 3, ..NO_FAULTS.left },
-    witnesses: &[COMPARES, RESIGNS],
+    witnesses: &[RESIGNS],
     ..NO_FAULTS
 };
 
@@ -238,7 +242,7 @@ pub(super) const COORDINATOR: ReplicaModel =
 const LATE_FETCH: ReplicaModel = ReplicaModel { fetches_in_flight: true, ..small(2, 2, 1) };
 
 /// The known bugs of a replica, each with a configuration that shows its effect.
-pub fn mutations() -> Vec<Mutation> {
+pub(super) fn mutations() -> Vec<Mutation> {
     vec![
         mutation!(HwOverCommittedIsr, small(3, 1, 1)),
         mutation!(TruncateToHighWatermark, small(3, 2, 1)),
@@ -256,7 +260,10 @@ pub fn mutations() -> Vec<Mutation> {
         mutation!(SkipLeaderEpoch, IN_FLIGHT),
         mutation!(AppendInLaterEpoch, COORDINATOR),
         mutation!(IgnoreDivergence, small(2, 2, 1)),
-        mutation!(SuccessorUnflushed, SUCCESSOR),
+        step_mutation!(SuccessorUnflushed, BEFORE_HANDOVER),
+        step_mutation!(HandoverClearsElr, LATE_OBJECTION),
+        step_mutation!(SuccessorIsUnclean, LATE_OBJECTION),
+        step_mutation!(PowerFailureIsLoss, RESTARTS_FLUSHED),
         mutation!(ElectAnyReplica, small(2, 1, 2)),
     ]
 }

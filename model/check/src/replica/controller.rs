@@ -1,13 +1,16 @@
 //! The controller of the partition: the functions with which the real one changes it.
 
+use kraft_model::broker::LastProcess;
 use kraft_model::metadata::partition::{
-    Brokers, Cause, Election, LogEnd, Policy, alter, change, refusal, reported,
+    Brokers, Cause, Election, LogEnd, Policy, Restart, alter, change, check_registration, refusal,
+    reported,
 };
 use kraft_model::metadata::{FormatLevel, IsrProposal, LogReport, Partition, ReportedEnd};
-use kraft_model::replica::View;
+use kraft_model::replica::{EpochMut, View};
 use kraft_model::{BrokerEpoch, Bug, ErrorCode, NodeId, Rules, TopicPartition};
 
 use crate::Mutated;
+use crate::renumber::Visit;
 
 pub(super) const BROKERS: usize = 3;
 
@@ -74,6 +77,9 @@ impl Brokers for Reported<'_> {
         self.0.reported_end(broker.0 as usize).unwrap_or(self.0.log_end(id, broker))
     }
 }
+
+const WITH_LOG: Restart =
+    Restart { is_intact: false, has_log: true, has_any_loss: false, is_rolled_back: false };
 
 const POLICY: Policy = Policy { min_isr: MIN_ISR, unclean: false };
 
@@ -152,13 +158,30 @@ impl Controller {
         }
     }
 
-    /// B1: a new process registers, and is fenced at first.
-    pub fn register(&mut self, broker: usize, stop: Stop, rules: Mutated) {
-        let cause = match stop {
-            Stop::Clean => Cause::Left(node(broker)),
-            Stop::Lossy => Cause::LostTail(node(broker)),
-        };
-        self.apply(cause, rules);
+    /// B1, L6: a new process registers, and is fenced at first. `flush` is `log.flush=before-ack`.
+    pub fn register(&mut self, broker: usize, stop: Stop, flush: bool, rules: Mutated) {
+        let last = LastProcess { is_intact: stop == Stop::Clean, has_flushed_before_ack: flush };
+        let restart = Restart { is_intact: last.has_lost_nothing(rules), ..WITH_LOG };
+        self.replace_process(broker, restart, stop == Stop::Lossy && !flush, rules);
+    }
+
+    /// D1: the same after a lost disk.
+    pub fn register_without_log(&mut self, broker: usize, rules: Mutated) {
+        let restart = Restart { has_log: false, has_any_loss: true, ..WITH_LOG };
+        self.replace_process(broker, restart, true, rules);
+    }
+
+    /// `restart` is what the broker says, and `has_lost_data` what is true.
+    fn replace_process(
+        &mut self,
+        broker: usize,
+        restart: Restart,
+        has_lost_data: bool,
+        rules: Mutated,
+    ) {
+        let before = self.partition;
+        self.apply(restart.cause(node(broker), &before, rules), rules);
+        check_registration(node(broker), has_lost_data, POLICY, &before, &self.partition);
         let epoch = self.registrations[broker].epoch + 1;
         self.registrations[broker] = Registration { epoch, fenced: true };
         self.forget_outdated_reports();
@@ -185,6 +208,25 @@ impl Controller {
             Err(_) => {}
         }
         granted.map(|_| ())
+    }
+
+    /// For a model without reports of log ends.
+    pub(super) fn visit_epochs(&mut self, visit: Visit<'_>) {
+        visit(EpochMut::Leader(&mut self.partition.leader_epoch.0));
+        visit(EpochMut::Partition(&mut self.partition.partition_epoch));
+        for index in 0..BROKERS {
+            let mut epoch = self.broker_epoch(index);
+            visit(EpochMut::Broker(node(index), &mut epoch));
+            self.registrations[index].epoch = epoch.0 as u8;
+        }
+    }
+
+    /// Gives each broker a new index, and sorts all lists of brokers. For a model without reports of log ends.
+    pub(super) fn rename(&mut self, new_index: impl Fn(usize) -> usize) {
+        self.partition.rename(&|broker| node(new_index(broker.0 as usize)));
+        for (index, registration) in self.registrations.into_iter().enumerate() {
+            self.registrations[new_index(index)] = registration;
+        }
     }
 
     /// The present metadata, as a replica sees it.

@@ -15,6 +15,7 @@
 //! * *Late reads*: consumers read every record as soon as a replica returns it.
 //!
 //! The configurations in `shell` do have lag timers, and also timeouts, deletions, and records with acks=0 and acks=1.
+//! Those in `unlimited` have any number of faults.
 
 mod action;
 mod actions;
@@ -31,11 +32,12 @@ mod projection;
 pub(crate) mod queries;
 mod shell;
 mod state;
+mod unlimited;
 
 pub use action::Action;
 pub use config::{
     FAULTS, FLUSHED, FRESH, IN_FLIGHT, PAGE_CACHE, PRODUCER, RESTARTS, ReplicaModel, SHRINKS,
-    TRANSACTION, mutations,
+    TRANSACTION,
 };
 pub use shell::ShellBudget;
 pub use state::{Budget, State};
@@ -70,7 +72,14 @@ model!(ReplicaModel {
 
 /// The configurations that must hold.
 pub fn configurations() -> Vec<crate::Configuration> {
-    [alone::configurations(), shell::config::configurations(), config::configurations()].concat()
+    let bounded =
+        [alone::configurations(), shell::config::configurations(), config::configurations()];
+    [bounded.concat(), unlimited::configurations()].concat()
+}
+
+/// Known bugs, each with a configuration that must find it.
+pub fn mutations() -> Vec<crate::Mutation> {
+    [config::mutations(), unlimited::mutations()].concat()
 }
 
 fn properties(model: &ReplicaModel) -> Vec<Property<ReplicaModel>> {
@@ -205,10 +214,6 @@ pub type Witness = (&'static str, fn(&ReplicaModel, &State) -> bool);
 
 const RESIGNS: Witness = ("a leader resigns for a longer log", |_, state| {
     state.brokers.iter().any(|broker| broker.replica.successor().is_some())
-});
-
-const COMPARES: Witness = ("two replicas without a leader have reported their logs", |_, state| {
-    (0..BROKERS).filter_map(|index| state.controller.reported_end(index)).count() >= 2
 });
 
 fn is_fenced(alteration: &AlterMessage) -> bool {

@@ -71,8 +71,8 @@ negative_controls! {
     a_read_record_that_can_be_lost_is_detected: COMPLETE => in_model(joins_early()),
     a_transaction_that_is_read_too_early_is_detected:
         STABLE => by_bug(Bug::StableBeforeCommit, TRANSACTION),
-    /// See [`crate::known_violations`].
-    the_known_violation_of_d2_is_still_there: COMPLETE => in_model(DIVERGED),
+    a_record_that_two_power_failures_take_is_detected:
+        COMPLETE => by_bug(Bug::PowerFailureIsLoss, DIVERGED),
     a_replaced_record_that_was_read_is_detected: SAME => in_model(ignores_divergence()),
     logs_that_differ_below_the_high_watermark_are_detected: AGREE => in_model(ignores_divergence()),
     a_fenced_member_of_the_isr_is_detected: ACTIVE => by_bug(Bug::FencedJoinsIsr, small(2, 1, 1)),

@@ -7,13 +7,16 @@ use kraft_model::invariant::replica::ReplicaLog;
 use kraft_model::log::Log;
 use kraft_model::metadata::IsrProposal;
 use kraft_model::replica::small_log::{SmallBatch, SmallLog, SmallRecord};
-use kraft_model::replica::{DataLog, Fetch, Fetched, Objection, Replica, initial_high_watermark};
+use kraft_model::replica::{
+    DataLog, EpochMut, Fetch, Fetched, Objection, Replica, initial_high_watermark,
+};
 use kraft_model::{BrokerEpoch, ErrorCode, Offset, TopicPartition};
 
 use super::controller::{BROKERS, Controller, Stop, node};
 use super::shell::Shells;
 use crate::Mutated;
 use crate::observed::Observed;
+use crate::renumber::Visit;
 
 use crate::shared::{Digest, Shared};
 
@@ -121,12 +124,20 @@ impl Broker {
     }
 
     /// Ends the process. Only the log and the checkpointed high watermark survive.
-    pub fn go_down(&mut self, index: usize, stop: Stop, rules: Mutated) {
-        let (checkpoint, is_intact) = (self.replica.high_watermark(), stop == Stop::Clean);
-        let start = self.log.start();
+    pub fn go_down(&mut self, index: usize, stop: Stop, checkpoint: Offset, rules: Mutated) {
+        let (start, is_intact) = (self.log.start(), stop == Stop::Clean);
         let high_watermark = initial_high_watermark(rules, checkpoint, start, is_intact);
         self.replica = new_replica(index, rules, high_watermark, &self.log);
         self.stop = Some(stop);
+    }
+
+    pub(crate) fn visit_epochs(&mut self, visit: Visit<'_>) {
+        self.replica.visit_epochs(visit);
+        for record in self.log.records_mut() {
+            let mut epoch = record.epoch.into();
+            visit(EpochMut::Leader(&mut epoch));
+            record.epoch = epoch as u8;
+        }
     }
 }
 

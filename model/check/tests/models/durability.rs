@@ -1,14 +1,15 @@
-//! The answers of `kraft durability`, their table in the manual, and the argument behind them.
+//! The answers of `kraft durability`, their table in the manual, and the theorem behind them.
 
 use kraft_check::SearchLimits;
 use kraft_check::durability::{
     Answer, Availability, Change, End, FaultKind, Minimum, Placement, RuleSet, SearchBounds,
-    Service, Settings, Today, answer, changes_until_sound, improvements, search_data_losses,
-    search_faults, walk,
+    Service, Settings, Today, answer, changes_until_sound, improvements, is_proved,
+    search_data_losses, search_faults, walk,
 };
 use kraft_model::NodeId;
 use kraft_model::inline::Nodes;
 use kraft_model::metadata::Partition;
+use kraft_model::proof::Findings;
 use kraft_model::replica::Acks;
 
 const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/durability.md");
@@ -87,13 +88,16 @@ fn stories_take_the_minimum(settings: &Settings) -> bool {
 #[track_caller]
 fn assert_walks_agree(settings: &Settings, walks: u64) {
     let minimum = Minimum::of(settings);
-    let mut claims = vec![(FaultKind::PowerFailure, minimum.data_losses)];
+    let rare = if settings.flush { FaultKind::LostDisk } else { FaultKind::PowerFailure };
+    let mut claims = vec![(rare, minimum.data_losses)];
     if minimum.unclean_stops > minimum.data_losses {
         claims.push((FaultKind::Crash, minimum.unclean_stops));
     }
     for (rare, brokers) in claims.into_iter().filter(|&(_, brokers)| brokers > 0) {
         let walked = walk(settings, rare, brokers - 1, 1000..1000 + walks);
         assert!(walked.loss.is_none(), "{settings:?}: {:#?}", walked.loss);
+        let is_covered = !is_proved(settings) || walked.findings == Findings::default();
+        assert!(is_covered, "{settings:?}: {:?}", walked.findings);
         assert!(walked.harmless_faults > 10 * walked.walks, "{settings:?}: {walked:?}");
     }
 }
@@ -163,7 +167,7 @@ fn the_searches_alone_find_the_minimum_of_two_replicas() {
 
 #[test]
 #[ignore = "takes minutes; `.ci/long durability.changed` runs it"]
-fn larger_searches_confirm_the_argument_for_three_replicas() {
+fn larger_searches_confirm_the_minimum_for_three_replicas() {
     for settings in all_settings("abc").iter().filter(|settings| !settings.flush) {
         let Minimum { data_losses, faults, .. } = Minimum::of(settings);
         match data_losses.checked_sub(1) {
@@ -178,7 +182,7 @@ fn larger_searches_confirm_the_argument_for_three_replicas() {
 
 #[test]
 #[ignore = "takes minutes; `.ci/long durability.changed` runs it"]
-fn stories_and_walks_confirm_the_argument_for_larger_partitions() {
+fn stories_and_walks_confirm_the_minimum_for_larger_partitions() {
     let mut all = Vec::from_iter(
         ["abc", "aab", "abcd", "aabb", "aabc", "abcde", "aabbc", "ababab", "abcabc"]
             .into_iter()

@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use crate::limits::MAX_RECORDS_PER_BATCH;
-use crate::metadata::partition::{Brokers, Cause, Election, Refused, alter, reassign, refusal};
+use crate::metadata::partition::{
+    Brokers, Cause, Election, Refused, alter, proof, reassign, refusal,
+};
 use crate::metadata::{
     AlterPartition, ElectLeaders, ElectionType, Image, IsrProposal, Partition, PartitionChange,
     ReassignPartition, Record, Refusal, Response,
@@ -26,7 +28,13 @@ impl<R: Rules> DecisionContext<R> {
         let mut results = Vec::with_capacity(asked.partitions.len());
         for one in &asked.partitions {
             let result = if seen.insert(one.id) {
-                self.alter_one(image, asked.broker, one)
+                let result = self.alter_one(image, asked.broker, one);
+                if let Some(partition) =
+                    image.partition(one.id).filter(|_| self.rules.checks_steps())
+                {
+                    proof::answer(partition, one, &result);
+                }
+                result
             } else {
                 Err(ErrorCode::InvalidRequest)
             };
@@ -41,12 +49,7 @@ impl<R: Rules> DecisionContext<R> {
 
     /// The record and the response. If the proposal completes a reassignment and another replica
     /// leads from then on, the change is made, and the response is an error.
-    fn alter_one(
-        &self,
-        image: &Image,
-        sender: NodeId,
-        asked: &IsrProposal,
-    ) -> Result<(Option<Record>, Result<(), ErrorCode>), ErrorCode> {
+    fn alter_one(&self, image: &Image, sender: NodeId, asked: &IsrProposal) -> proof::Answer {
         let topic = image.topic(asked.id.topic).ok_or(ErrorCode::UnknownTopicId)?;
         let before = image.partition(asked.id).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let cause = match alter(before, sender, asked, image, self.rules) {

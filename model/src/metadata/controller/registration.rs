@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::metadata::partition::{Brokers, Policy, Restart, change};
+use crate::metadata::partition::{Brokers, Policy, Restart, change, proof};
 use crate::metadata::{
     Broker, BrokerRegistration, Fenced, Image, Inventory, Partition, Record, Refusal,
     RegisterBroker, Response, ShrinkReason,
@@ -146,10 +146,13 @@ pub fn replace_process<'a>(
 ) -> Vec<Record> {
     let broker = new.broker;
     let depends = |it: &Partition| it.depends_on(broker) && !rules.injects(Bug::RestartKeepsIsr);
-    let affected = partitions.into_iter().filter(|(_, partition, _)| depends(partition));
-    let changes = affected.filter_map(|(id, partition, policy)| {
-        let cause = restart(id).cause(broker, partition, rules);
-        change(id, partition, cause, policy, brokers, rules)
+    let changes = partitions.into_iter().filter_map(|(id, partition, policy)| {
+        let cause = depends(partition).then(|| restart(id).cause(broker, partition, rules));
+        let record = cause.and_then(|cause| change(id, partition, cause, policy, brokers, rules));
+        if rules.checks_steps() && partition.depends_on(broker) {
+            proof::register(broker, restart(id), policy, partition, record.as_ref());
+        }
+        record
     });
     changes.map(Record::PartitionChange).chain([Record::RegisterBroker(new)]).collect()
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::metadata::partition::{Brokers, LogEnd, reported};
+use crate::metadata::partition::{Brokers, LogEnd, proof, reported};
 use crate::metadata::{Finding, Image, LogReport, Partition, ReportLogs, Response};
 use crate::{BrokerEpoch, ErrorCode, LeaderEpoch, NodeId, Rules, TopicPartition};
 
@@ -99,6 +99,9 @@ impl<R: Rules> DecisionContext<R> {
             }
             let (brokers, policy) = (Reported { image, ends }, self.policy(image, topic));
             let cause = reported(partition, broker, finding, &brokers);
+            if self.rules.checks_steps() {
+                proof::hand_over(partition, broker, report, cause, &brokers);
+            }
             records.extend(cause.and_then(|it| self.change(id, partition, it, policy, &brokers)));
         }
         ControllerResult { records, response: Response::ReportLogs(Ok(())) }

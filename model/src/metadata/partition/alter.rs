@@ -3,7 +3,7 @@
 use crate::metadata::{IsrProposal, Partition, PartitionChange};
 use crate::{BrokerEpoch, Bug, ErrorCode, NodeId, Rules, TopicPartition};
 
-use super::{Brokers, Cause};
+use super::{Brokers, Cause, proof};
 
 /// Checks `sender`'s proposal. The first failed check determines the error. The caller has already
 /// checked that the sender has the broker epoch in the request, and that the partition exists.
@@ -17,6 +17,9 @@ pub fn alter<R: Rules>(
     check_epochs(partition, sender, asked, rules)?;
     check_shape(partition, sender, asked)?;
     check_members(asked, brokers, rules)?;
+    if rules.checks_steps() {
+        proof::grant(partition, sender, asked, &|member| brokers.epoch(member));
+    }
     Ok(Cause::Altered { isr: asked.isr, recovering: asked.recovering })
 }
 

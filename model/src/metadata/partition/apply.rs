@@ -31,6 +31,17 @@ impl Partition {
         Some(())
     }
 
+    /// Gives each broker a new id, and sorts all lists of brokers. For the symmetry of a model.
+    #[cfg(feature = "check")]
+    pub fn rename(&mut self, new: &dyn Fn(crate::NodeId) -> crate::NodeId) {
+        let Partition { replicas, isr, elr, last_known_elr, removing, adding, leader, .. } = self;
+        *leader = leader.map(new);
+        for list in [replicas, isr, elr, last_known_elr, removing, adding] {
+            list.iter_mut().for_each(|broker| *broker = new(*broker));
+            list.sort_unstable();
+        }
+    }
+
     /// Whether a reassignment is in progress (P7).
     pub fn is_reassigning(&self) -> bool {
         !self.adding.is_empty() || !self.removing.is_empty()

@@ -7,7 +7,7 @@ use crate::inline::Nodes;
 use crate::metadata::{Partition, PartitionChange, effective_min_isr};
 use crate::{Bug, NodeId, Rules, TopicPartition};
 
-use super::{Brokers, LogEnd, Policy};
+use super::{Brokers, LogEnd, Policy, proof};
 
 /// An event that changes a partition.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -29,8 +29,8 @@ pub enum Cause {
     Reassigned { target: Nodes },
     /// The reassignment is cancelled. [`super::reassign`] has allowed it (P7).
     Cancelled,
-    /// The leader has ended its epoch, because `successor` has more records (D3). If that one is gone, the leader
-    /// succeeds itself.
+    /// A handover: the leader has ended its epoch, because `successor` has more records (D3). That one is the ISR from now
+    /// on, and the eligible replicas stay eligible. If it is gone, the leader succeeds itself.
     Resigned { successor: NodeId },
 }
 
@@ -60,8 +60,11 @@ pub fn change<R: Rules>(
     draft.update_elr();
     draft.elect(id);
     draft.remember_last_leader();
-    let change = draft.record(id);
-    (!change.is_empty()).then_some(change)
+    let change = Some(draft.record(id)).filter(|change| !change.is_empty());
+    if rules.checks_steps() {
+        proof::change(partition, cause, policy, &|it| brokers.is_active(it), change.as_ref());
+    }
+    change
 }
 
 /// The partition before and after the change, and the arguments.
@@ -74,8 +77,8 @@ struct Draft<'a, B, R> {
     lossy: Option<NodeId>,
     /// The broker whose log is lost completely.
     gone: Option<NodeId>,
-    /// The next leader, if the present one has resigned.
-    successor: Option<NodeId>,
+    /// The leader has ended its epoch.
+    has_resigned: bool,
     election: Election,
     /// The cause is only an election.
     is_election: bool,
@@ -87,7 +90,7 @@ struct Draft<'a, B, R> {
 /// The result of an election.
 enum Winner {
     Clean(NodeId),
-    /// Records may be lost. The ISR is reduced to this replica.
+    /// Records may be lost. The ISR is reduced to this replica. Only if no replica is eligible, or the user allows it.
     Unclean(NodeId),
     None,
 }
@@ -116,17 +119,14 @@ impl<'a, B: Brokers, R: Rules> Draft<'a, B, R> {
             _ => Election::Online,
         };
         let (after, is_election) = (*before, matches!(cause, Cause::Elect(_)));
-        let successor = match cause {
-            Cause::Resigned { successor } => Some(successor),
-            _ => None,
-        };
+        let has_resigned = matches!(cause, Cause::Resigned { .. });
         Draft {
             before,
             after,
             leaving,
             lossy,
             gone,
-            successor,
+            has_resigned,
             election,
             is_election,
             policy,
@@ -149,6 +149,10 @@ impl<'a, B: Brokers, R: Rules> Draft<'a, B, R> {
                 after.isr.retain(|&member| member != broker);
                 after.last_known_elr.retain(|&member| member != broker);
             }
+            Cause::Resigned { successor } if after.leader != Some(successor) => {
+                after.isr = Nodes::from_iter([successor]);
+                after.recovering |= self.rules.injects(Bug::SuccessorIsUnclean);
+            }
             Cause::Elect(_) | Cause::Resigned { .. } => {}
             Cause::Reassigned { target } => enter_target(after, target),
             Cause::Cancelled => {
@@ -170,10 +174,6 @@ impl<'a, B: Brokers, R: Rules> Draft<'a, B, R> {
             return;
         }
         let removing = self.after.removing;
-        // D3: the successor has records that the target lacks, and must stay a replica to lead.
-        if self.successor.is_some_and(|successor| removing.contains(&successor)) {
-            return;
-        }
         let target = self.after.replicas.without(&removing);
         let isr = self.after.isr.without(&removing);
         let complete = if !self.rules.injects(Bug::ReassignBelowMinIsr) {
@@ -204,7 +204,9 @@ impl<'a, B: Brokers, R: Rules> Draft<'a, B, R> {
             self.after.elr = self.after.elr.intersect(&self.after.replicas);
             self.after.last_known_elr = self.after.last_known_elr.intersect(&self.after.replicas);
         }
-        if self.rules.injects(Bug::ElectionWipesElr) && self.is_election {
+        if (self.rules.injects(Bug::ElectionWipesElr) && self.is_election)
+            || (self.rules.injects(Bug::HandoverClearsElr) && self.has_resigned)
+        {
             self.after.elr.clear();
         }
         self.clear_elr_if_large_enough();
@@ -255,9 +257,6 @@ impl<'a, B: Brokers, R: Rules> Draft<'a, B, R> {
     }
 
     fn winner(&self, id: TopicPartition) -> Winner {
-        if let Some(leader) = self.successor.filter(|&it| Some(it) != self.before.leader) {
-            return Winner::Unclean(leader);
-        }
         let replicas = &self.after.replicas;
         let preferred = replicas.first().copied();
         if self.election == Election::Preferred
@@ -354,7 +353,7 @@ impl<'a, B: Brokers, R: Rules> Draft<'a, B, R> {
         let (before, after) = (self.before, &self.after);
         let shrank = !before.isr.is_subset(&after.isr) && self.rules.injects(Bug::BumpOnShrink);
         let replica_left = !before.replicas.is_subset(&after.replicas) || shrank;
-        let is_new_epoch = replica_left || self.successor.is_some();
+        let is_new_epoch = replica_left || self.has_resigned;
         PartitionChange {
             id,
             replicas: differing(before.replicas, after.replicas),

@@ -8,7 +8,7 @@ use super::{Brokers, Cause, Election, LogEnd};
 /// The state of one log when its broker registers again.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Restart {
-    /// The broker has all that its last process wrote, unless its disks say otherwise (L6).
+    /// The broker has all that its last process acknowledged, unless its disks say otherwise (L6).
     pub is_intact: bool,
     /// The broker has found the log, and no sign of a loss in it.
     pub has_log: bool,

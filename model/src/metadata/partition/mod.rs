@@ -14,6 +14,7 @@ mod alter;
 mod apply;
 mod change;
 mod logs;
+pub(super) mod proof;
 mod reassign;
 mod state;
 
@@ -23,6 +24,7 @@ mod tests;
 pub use alter::{alter, refusal};
 pub use change::{Cause, Election, change};
 pub use logs::{Restart, reported};
+pub use proof::check_registration;
 pub use reassign::{Refused, reassign};
 pub use state::{Partition, effective_min_isr};
 

@@ -35,7 +35,7 @@ mod skipped;
 mod timers;
 mod voters;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
 use actix::{Actor, Context};
@@ -137,6 +137,8 @@ pub struct QuorumActor {
     /// The end of the replayed records.
     replayed: Offset,
     replayed_epoch: Epoch,
+    /// Replayed images that wait for a flush of the log.
+    unpublished: VecDeque<Arc<Image>>,
     /// Bytes replayed since the last snapshot.
     unsnapshotted: u64,
     /// The format level that was last replayed.
@@ -224,6 +226,7 @@ impl QuorumActor {
             tracks,
             replayed: Offset::ZERO,
             replayed_epoch: Epoch::default(),
+            unpublished: VecDeque::new(),
             unsnapshotted: 0,
             level: None,
             links,

@@ -148,6 +148,7 @@ impl QuorumActor {
                 if let Some(repaired) = self.log.flushed_up_to(flushed) {
                     spawn_blocking(move || forget_damage(repaired));
                 }
+                self.publish_flushed();
                 let end = self.log.flushed();
                 self.run(Work::Quorum(Event::Flushed(end), None), context);
             }

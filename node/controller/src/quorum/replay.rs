@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use actix::{ActorFutureExt, AsyncContext, Context};
+use kraft_config::FlushPolicy;
 use kraft_model::broker::NextBatch;
 use kraft_model::log::{Extent, Log};
 use kraft_model::metadata::{Event, Image, Record};
@@ -94,7 +95,18 @@ impl QuorumActor {
             self.listener.measure(self.controller.committed());
         }
         if self.config.roles.broker || self.needs_images_for_skips() {
-            self.listener.published(Arc::new(self.committed().clone()));
+            self.unpublished.push_back(Arc::new(self.committed().clone()));
+            self.publish_flushed();
+        }
+    }
+
+    /// D1: a broker's heartbeats report its image, and a disk with less metadata counts as an older copy. So a broker that
+    /// loses nothing in a power failure gets only images that are on its disk.
+    pub(super) fn publish_flushed(&mut self) {
+        let waits = self.config.flush == FlushPolicy::BeforeAck;
+        let flushed = self.log.flushed();
+        while self.unpublished.front().is_some_and(|image| !waits || image.end <= flushed) {
+            self.unpublished.pop_front().into_iter().for_each(|it| self.listener.published(it));
         }
     }
 
@@ -130,6 +142,7 @@ impl QuorumActor {
         self.step_controller(Event::Loaded(Box::new(image)), context);
         self.follow_level();
         if !self.stopped {
+            self.unpublished.clear();
             self.listener.skipped();
             self.know_brokers();
             self.publish();

@@ -107,6 +107,10 @@ impl Durable {
         })
     }
 
+    pub(super) fn has_flushed_records(&self, place: ReplicaId) -> bool {
+        self.flushed.get(&place).is_some_and(|((start, flushed, _), _)| flushed > start)
+    }
+
     /// The disk of this node has lost something.
     pub(super) fn forget(&mut self, node: NodeId) {
         self.flushed.retain(|(of, _), _| *of != node);

@@ -101,12 +101,10 @@ impl Metadata {
             }
             Record::PartitionChange(change) if change.recovering == Some(true) => {
                 self.recovered.insert(change.id.topic);
-                // D2, D3: neither the longest of all logs nor the successor of a leader lacks a record that any replica has.
+                // D2: the longest of all logs lacks no record that any replica has.
                 let is_active =
                     |node: &NodeId| self.image.broker(*node).is_some_and(|it| it.is_active());
-                let is_safe = before.is_some_and(|it| {
-                    it.leader.is_some_and(|it| is_active(&it)) || it.replicas.iter().all(is_active)
-                });
+                let is_safe = before.is_some_and(|it| it.replicas.iter().all(is_active));
                 if !is_safe || self.image.format_level() < FormatLevel::REPAIRS {
                     self.unclean.insert(change.id);
                 }

@@ -28,6 +28,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kraft_model::metadata::{FormatLevel, Image, Partition};
+use kraft_model::proof::{Findings, REFINES, check_shipped_steps};
 use kraft_model::{BrokerEpoch, Epoch, NodeId, ReplicaKey, raft};
 use kraft_node::peer::Links;
 
@@ -90,6 +91,7 @@ impl Judge {
         // Q9: half of the voters may have fetched just after the leader's timer began, and its next timer is as
         // long. Each takes one and a half times the fetch timeout.
         let resign_timeout = 3 * fetch_timeout + Duration::from_millis(500);
+        check_shipped_steps();
         Judge { resign_timeout, flushes, state: RefCell::default() }
     }
 
@@ -328,6 +330,14 @@ impl Judge {
         self.may_report_loss(node);
     }
 
+    /// L6: a broker that flushes before it acknowledges has lost power, and must stay eligible.
+    pub(crate) fn lost_power(&self, node: NodeId, reports_loss: bool) {
+        self.would_report(node, reports_loss, false);
+        let State { metadata, durable, .. } = &mut *self.state.borrow_mut();
+        // D1: a log without flushed records may not be on the disk yet.
+        metadata.created.retain(|place| place.0 != node || durable.has_flushed_records(*place));
+    }
+
     /// The replicas in one log directory of this broker may be offline.
     pub(crate) fn directory_failed(&self, node: NodeId) {
         let state = &mut *self.state.borrow_mut();
@@ -351,7 +361,11 @@ impl Judge {
 
     fn judge(&self, judge: impl FnOnce(&mut State) -> Verdict) {
         let state = &mut *self.state.borrow_mut();
-        if let Err(broken) = judge(state) {
+        // The simulated faults are more than the theorems allow, so a step may leave the proofs on purpose.
+        let condition = Findings::take().broken;
+        let refines =
+            ensure(condition.is_none(), REFINES, || condition.unwrap_or_default().to_owned());
+        if let Err(broken) = refines.and_then(|()| judge(state)) {
             state.broken.get_or_insert(broken);
         }
     }

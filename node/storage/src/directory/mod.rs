@@ -11,10 +11,11 @@ pub use quorum_epoch::set_quorum_epoch;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use kraft_model::broker::LastProcess;
 use kraft_model::metadata::FormatLevel;
-use kraft_model::{BrokerEpoch, ClusterId, DirectoryId, Incarnation, NodeId};
+use kraft_model::{BrokerEpoch, ClusterId, DirectoryId, Incarnation, NodeId, Shipped};
 
-use self::session::Session;
+use self::session::{FLUSHED, SESSION, Session};
 use crate::disk::free_space::BALLAST;
 use crate::error::{Context, StorageError, is_disk_full};
 use crate::fs::{self, File, Mode};
@@ -252,7 +253,17 @@ pub fn read_meta(dir: &Path) -> Result<MetaProperties, StorageError> {
 /// I/O errors.
 pub fn is_intact(dir: &Path) -> Result<bool, StorageError> {
     let marker = dir.join(CLEAN_SHUTDOWN);
-    Ok(fs::exists(&marker).context("look for", &marker)? || session::read(dir)?.is_some())
+    Ok(fs::exists(&marker).context("look for", &marker)? || session::read(dir, SESSION)?.is_some())
+}
+
+/// Whether the next process in `dir` can report that no acknowledged record is lost (L6). Does not lock the directory.
+///
+/// # Errors
+///
+/// I/O errors.
+pub fn has_lost_nothing(dir: &Path) -> Result<bool, StorageError> {
+    let has_flushed_before_ack = session::read(dir, FLUSHED)?.is_some();
+    Ok(LastProcess { is_intact: is_intact(dir)?, has_flushed_before_ack }.has_lost_nothing(Shipped))
 }
 
 /// A log directory that is locked by this process. Dropping this releases the lock.
@@ -265,8 +276,12 @@ pub struct LogDirectory {
     /// The broker epoch of the last process, if all its data is still there: it stopped cleanly, or
     /// the computer has not been restarted since (L6).
     pub intact: Option<BrokerEpoch>,
+    /// The broker epoch of the last process, if all records that it has acknowledged are still there.
+    pub previous_epoch: Option<BrokerEpoch>,
     /// A later process that has ended while it registered.
     pub unfinished: Option<Incarnation>,
+    /// This process acknowledges only flushed records, and flushes the logs that it finds.
+    pub flushes_before_ack: bool,
     _lock: Lock,
 }
 
@@ -281,17 +296,24 @@ impl LogDirectory {
         let lock = lock(dir)?;
         let marker = dir.join(CLEAN_SHUTDOWN);
         fs::claims::add(marker.clone());
-        fs::claims::add(dir.join(session::SESSION));
+        fs::claims::add(dir.join(SESSION));
+        fs::claims::add(dir.join(FLUSHED));
         let clean_stop = durable::read_if_there(&marker)
             .context("read", &marker)?
             .and_then(|bytes| String::from_utf8(bytes).ok()?.trim().parse().ok().map(BrokerEpoch));
-        let session = clean_stop.map(Session::from).or(session::read(dir)?);
+        let intact = clean_stop.map(Session::from).or(session::read(dir, SESSION)?);
+        let flushed = session::read(dir, FLUSHED)?;
+        let last =
+            LastProcess { is_intact: intact.is_some(), has_flushed_before_ack: flushed.is_some() };
+        let session = intact.or(flushed).filter(|_| last.has_lost_nothing(Shipped));
         Ok(LogDirectory {
             path: dir.to_owned(),
             properties,
             clean_stop,
-            intact: session.map(|session| session.epoch),
+            intact: intact.map(|session| session.epoch),
+            previous_epoch: session.map(|session| session.epoch),
             unfinished: session.and_then(|session| session.registering),
+            flushes_before_ack: false,
             _lock: lock,
         })
     }
@@ -309,7 +331,7 @@ impl LogDirectory {
     /// I/O errors. The marker may still exist then.
     pub fn begin(&self) -> Result<(), StorageError> {
         if let Some(epoch) = self.clean_stop {
-            session::write(&self.path, epoch.into())?;
+            self.registered(epoch)?;
         }
         let marker = self.path.join(CLEAN_SHUTDOWN);
         if fs::exists(&marker).context("look for", &marker)? {
@@ -325,6 +347,11 @@ impl LogDirectory {
     ///
     /// I/O errors.
     pub fn registered(&self, epoch: BrokerEpoch) -> Result<(), StorageError> {
+        if self.flushes_before_ack {
+            session::write_flushed(&self.path, epoch.into())?;
+        } else {
+            session::forget(&self.path, FLUSHED)?;
+        }
         session::write(&self.path, epoch.into())
     }
 
@@ -338,7 +365,15 @@ impl LogDirectory {
         process: Incarnation,
         previous: BrokerEpoch,
     ) -> Result<(), StorageError> {
-        session::write(&self.path, Session { epoch: previous, registering: Some(process) })
+        let session = Session { epoch: previous, registering: Some(process) };
+        if self.intact.is_none() {
+            // The checkpoints are from before the power failure, so the next process must not take the directory for intact.
+            return session::write_flushed(&self.path, session);
+        }
+        if self.flushes_before_ack {
+            session::write_flushed(&self.path, session)?;
+        }
+        session::write(&self.path, session)
     }
 
     /// Call this after a failed write: if the process is killed now, data may be lost.
@@ -347,7 +382,8 @@ impl LogDirectory {
     ///
     /// I/O errors.
     pub fn failed(&self) -> Result<(), StorageError> {
-        session::forget(&self.path)
+        let flushed = session::forget(&self.path, FLUSHED);
+        session::forget(&self.path, SESSION).and(flushed)
     }
 
     /// Marks a clean stop and releases the directory (L6). Call this after all logs were flushed

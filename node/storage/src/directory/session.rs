@@ -1,11 +1,11 @@
-//! The broker epoch and the system boot in which a log directory was last used.
+//! The broker epoch under which a log directory was last used, while the directory has lost nothing since (B1, L6).
 //!
-//! When a process is killed, the kernel keeps everything that it has written. Only if the computer
-//! itself goes down, unflushed data is lost. After a kill the logs are therefore as complete as
-//! after an orderly stop, and the broker may report that when it registers again (B1, L6). This
-//! file needs no fsync: if it is lost, the boot has changed as well.
+//! | file | says | counts |
+//! |---|---|---|
+//! | [`SESSION`] | all that the process wrote is there | in the same boot: a kill leaves the page cache. It needs no fsync |
+//! | [`FLUSHED`] | all that the process acknowledged is on disk (`log.flush=before-ack`) | also after a power failure |
 //!
-//! While a process registers, the file also has its incarnation. If that process ends before it has stored its
+//! While a process registers, the files also have its incarnation. If that process ends before it has stored its
 //! epoch, the next one can ask the controller for it.
 
 use std::path::Path;
@@ -18,6 +18,10 @@ use crate::state_files::durable;
 use crate::{fs, sysctl};
 
 pub(crate) const SESSION: &str = ".kraft_session";
+pub(crate) const FLUSHED: &str = ".kraft_flushed";
+
+/// In place of the id of one boot.
+const EVERY_BOOT: &str = "every-boot";
 
 /// Linux and macOS have an id for each boot. Without one, every kill counts as a power failure, as in
 /// Kafka.
@@ -51,27 +55,36 @@ fn boot() -> Option<String> {
 /// # Errors
 ///
 /// I/O errors.
-pub(crate) fn write(
-    dir: &Path,
-    Session { epoch, registering }: Session,
-) -> Result<(), StorageError> {
+pub(crate) fn write(dir: &Path, session: Session) -> Result<(), StorageError> {
     let Some(boot) = boot() else { return Ok(()) };
-    let registering = registering.map(|process| format!(" {process}")).unwrap_or_default();
     let (path, beside) = (dir.join(SESSION), dir.join(format!("{SESSION}.tmp")));
     fs::claims::write(&path, || {
-        fs::write(&beside, format!("{epoch} {boot}{registering}\n")).context("write", &beside)?;
+        fs::write(&beside, text(session, &boot)).context("write", &beside)?;
         fs::rename(&beside, &path).context("write", &path)
     })
 }
 
-/// Deletes the record after a failed write, because the kernel may have dropped data that it could
-/// not write.
+/// Records that all records are on disk which were or will be acknowledged under this broker epoch. Waits for the disk.
 ///
 /// # Errors
 ///
 /// I/O errors.
-pub(crate) fn forget(dir: &Path) -> Result<(), StorageError> {
-    let path = dir.join(SESSION);
+pub(crate) fn write_flushed(dir: &Path, session: Session) -> Result<(), StorageError> {
+    // A process that skips its syncs survives only a pretended power failure.
+    let scope = if fs::skips_syncs() { boot() } else { Some(EVERY_BOOT.to_owned()) };
+    let (Some(scope), path) = (scope, dir.join(FLUSHED)) else { return Ok(()) };
+    fs::claims::write(&path, || {
+        durable::replace_file(&path, text(session, &scope).as_bytes()).context("write", &path)
+    })
+}
+
+/// Deletes [`SESSION`] or [`FLUSHED`], if it is there.
+///
+/// # Errors
+///
+/// I/O errors.
+pub(crate) fn forget(dir: &Path, name: &str) -> Result<(), StorageError> {
+    let path = dir.join(name);
     match fs::remove_file(&path) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
             Err(error).context("delete", &path)
@@ -80,18 +93,23 @@ pub(crate) fn forget(dir: &Path) -> Result<(), StorageError> {
     }
 }
 
-/// The broker epoch under which `dir` was last used, if the computer has not been restarted since.
-pub(crate) fn read(dir: &Path) -> Result<Option<Session>, StorageError> {
-    let path = dir.join(SESSION);
+/// The content of [`SESSION`] or [`FLUSHED`], if it counts in this boot.
+pub(crate) fn read(dir: &Path, name: &str) -> Result<Option<Session>, StorageError> {
+    let path = dir.join(name);
     let content = durable::read_if_there(&path).context("read", &path)?;
-    Ok(content.and_then(|content| parse(&content, &boot()?)))
+    Ok(content.and_then(|content| parse(&content, boot().as_deref())))
 }
 
-fn parse(content: &[u8], boot: &str) -> Option<Session> {
+fn text(Session { epoch, registering }: Session, boot: &str) -> String {
+    let registering = registering.map(|process| format!(" {process}")).unwrap_or_default();
+    format!("{epoch} {boot}{registering}\n")
+}
+
+fn parse(content: &[u8], boot: Option<&str>) -> Option<Session> {
     let mut words = std::str::from_utf8(content).ok()?.split_whitespace();
     let (epoch, of) = (BrokerEpoch(words.next()?.parse().ok()?), words.next()?);
     let registering = words.next().and_then(|process| process.parse().ok());
-    (of == boot).then_some(Session { epoch, registering })
+    (of == EVERY_BOOT || Some(of) == boot).then_some(Session { epoch, registering })
 }
 
 #[cfg(test)]
@@ -100,25 +118,25 @@ mod tests {
 
     #[test]
     fn written_data_counts_as_complete_only_in_the_same_boot() {
-        assert_eq!(parse(b"17 this-boot\n", "this-boot"), Some(BrokerEpoch(17).into()));
-        assert_eq!(parse(b"17 earlier-boot\n", "this-boot"), None);
+        assert_eq!(parse(b"17 this-boot\n", Some("this-boot")), Some(BrokerEpoch(17).into()));
+        assert_eq!(parse(b"17 earlier-boot\n", Some("this-boot")), None);
         for torn in [&b""[..], b"17", b"17 ", b"17 this", b"x this-boot", b"\xff this-boot"] {
-            assert_eq!(parse(torn, "this-boot"), None);
+            assert_eq!(parse(torn, Some("this-boot")), None);
         }
     }
 
     #[test]
     fn the_last_recorded_epoch_is_read_back() {
         let dir = tempfile::tempdir().expect("a directory for the test");
-        assert_eq!(read(dir.path()).expect("readable"), None);
+        assert_eq!(read(dir.path(), SESSION).expect("readable"), None);
         write(dir.path(), BrokerEpoch(3).into()).expect("writable");
         let session = Session { epoch: BrokerEpoch(12), registering: Some(Incarnation(7)) };
         write(dir.path(), session).expect("writable");
         let expected = boot().map(|_| session);
-        assert_eq!(read(dir.path()).expect("readable"), expected);
+        assert_eq!(read(dir.path(), SESSION).expect("readable"), expected);
         for _ in 0..2 {
-            forget(dir.path()).expect("deletable, and not there any more");
-            assert_eq!(read(dir.path()).expect("readable"), None);
+            forget(dir.path(), SESSION).expect("deletable, and not there any more");
+            assert_eq!(read(dir.path(), SESSION).expect("readable"), None);
         }
     }
 }

@@ -21,7 +21,7 @@ use crate::{Checkpoint, METADATA_LOG};
 ///
 /// I/O errors.
 pub fn pretend_reboot(dir: &Path) -> Result<(), StorageError> {
-    session::forget(dir)
+    session::forget(dir, session::SESSION)
 }
 
 /// Removes the records that only the page cache may have, and returns their bytes.
@@ -61,6 +61,7 @@ pub fn lose_unsynced_records(dir: &Path) -> Result<u64, StorageError> {
 /// I/O errors.
 pub fn lose_all_logs(dir: &Path) -> Result<usize, StorageError> {
     journal::remove(dir)?;
+    session::forget(dir, session::FLUSHED)?;
     let checkpoints = Checkpoint::ALL.map(Checkpoint::file_name);
     let mut logs = 0;
     for path in fs::list(dir).context("list", dir)? {

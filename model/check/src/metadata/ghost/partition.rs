@@ -86,10 +86,11 @@ impl Decision<'_> {
     pub(super) fn outcome(&self, id: TopicPartition, asked: Partition, on: Occasion) -> Partition {
         let (was, mut is) = (self.partition(id), asked);
         is.isr.retain(|&it| Some(it) != on.leaver);
+        if let Some(successor) = on.successor.filter(|&it| Some(it) != was.leader) {
+            is.isr = Nodes::from_iter([successor]);
+        }
         let target = is.replicas.without(&is.removing);
-        // D3: the replica for which the leader resigns has records that the target lacks.
-        let is_needed = on.successor.is_some_and(|successor| is.removing.contains(&successor));
-        if target.is_subset(&is.isr) && !is_needed {
+        if target.is_subset(&is.isr) {
             (is.replicas, is.adding, is.removing) = (target, Nodes::new(), Nodes::new());
         }
         is.isr = is.isr.intersect(&is.replicas);
@@ -104,9 +105,9 @@ impl Decision<'_> {
         let preferred = (on.election == Some(ElectionType::Preferred)).then_some(is.replicas[0]);
         let mut order = preferred.iter().chain(&was.leader).chain(&is.replicas).copied();
         let clean = order.find(|&it| eligible.contains(&it) && self.is_usable(it, on));
-        let unclean = match (on.successor.filter(|&it| Some(it) != was.leader), clean) {
-            (None, None) => self.stand_in(id, &is, last_known.filter(|_| holders.is_empty()), on),
-            (successor, _) => successor,
+        let unclean = match clean {
+            None => self.stand_in(id, &is, last_known.filter(|_| holders.is_empty()), on),
+            Some(_) => None,
         };
         is.leader = unclean.or(clean);
         if unclean.is_some() || is.isr.is_empty() {

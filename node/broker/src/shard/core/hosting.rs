@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use kraft_config::FlushPolicy;
 use kraft_model::metadata::FormatLevel;
 use kraft_model::replica::{Event, Replica, Start, View};
 use kraft_model::{Offset, Shipped, TopicPartition};
@@ -115,6 +116,10 @@ impl Core {
                 // Otherwise the next metadata for this shard no longer contains the partition, or the replica is offline.
                 let Some(found) = created else { return Ok(()) };
                 self.notify(Notice::Created(found.log.dir()));
+                // D1: a replica whose log is missing after a power failure is not eligible, even if it had no records.
+                if self.config.flush == FlushPolicy::BeforeAck {
+                    self.notify(Notice::WantsFlush(id));
+                }
                 found
             }
         };

@@ -1,18 +1,18 @@
 //! What a loss takes at least, for any number of replicas and of harmless faults.
 //!
-//! With `acks=all` and a minimum of *m*:
+//! For kraft's rules this is the theorem of `model/proofs/replication`: with `acks=all` and without unclean elections, each
+//! eligible replica has each acknowledged record, and one remains while fewer than `min.insync.replicas` brokers lose data.
+//! With `log.flush=before-ack`, a power failure is no such loss. The walks check that the machines take only the proof's steps.
 //!
-//! 1. A record is acknowledged when the whole ISR has it, and the ISR has at least *m* members (L2).
-//! 2. A replica joins the ISR only with all acknowledged records (L1).
-//! 3. A replica that leaves an ISR of at most *m* stays in the ELR until the ISR has *m* members again (P6). So ISR and ELR together
-//!    always have *m* replicas with the record, less those that may have lost data since (B1).
-//! 4. A clean election chooses one of these, while there is one (P5).
+//! The other settings are outside of the theorem, so nothing is proved for them:
 //!
-//! So a loss takes *m* brokers that may have lost data. kraft suspects a broker after a data loss, and Kafka after a crash, too.
-//! Without an ELR, step 3 keeps only the last member of the ISR. An unclean election skips step 4 when all of them are away.
+//! | settings | how they differ |
+//! |---|---|
+//! | Kafka with an ELR | a broker that has crashed is not eligible either, and the last known leader is elected without a comparison of logs |
+//! | Kafka without one | only the last member of the ISR is eligible, even if it has lost data |
+//! | unclean elections | any replica is elected while the eligible ones are away |
 //!
-//! No answer rests on this alone: the machines must play a story that takes no more, and the search and the walks must find
-//! nothing that takes less.
+//! In each case the machines must play a story that takes no more, and the search and the walks must find nothing that takes less.
 
 use kraft_model::replica::Acks;
 
@@ -29,6 +29,28 @@ pub struct Minimum {
     pub faults: u8,
 }
 
+/// How many brokers may suffer each kind of data loss.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Tolerance {
+    /// `None` for any number. Otherwise they count together with the lost disks.
+    pub power_failures: Option<u8>,
+    pub lost_disks: u8,
+}
+
+impl Tolerance {
+    /// If a loss takes at least so many `data_losses`. `None` if it takes none.
+    pub fn of(settings: &Settings, data_losses: u8) -> Option<Tolerance> {
+        let lost_disks = data_losses.checked_sub(1)?;
+        let is_on_disk = settings.flush && settings.acks != Acks::None;
+        Some(Tolerance { power_failures: (!is_on_disk).then_some(lost_disks), lost_disks })
+    }
+}
+
+/// Whether the theorem is about these settings.
+pub fn is_proved(settings: &Settings) -> bool {
+    settings.rules == RuleSet::Kraft && settings.acks == Acks::All && !settings.unclean
+}
+
 impl Minimum {
     pub fn of(settings: &Settings) -> Minimum {
         let (replicas, copies) = (settings.replicas.len(), settings.copies());
@@ -40,11 +62,10 @@ impl Minimum {
             return Minimum { data_losses: 0, unclean_stops: 0, faults: 0 };
         }
         let (data_losses, unclean_stops) = match settings.rules {
+            _ if is_proved(settings) => (copies, copies),
             _ if settings.unclean && copies < replicas => (0, 0),
-            _ if settings.unclean => (1, 1),
-            RuleSet::Kraft => (copies, copies),
-            RuleSet::Kafka => (1, copies),
-            RuleSet::KafkaWithoutElr => (1, 1),
+            RuleSet::Kafka if !settings.unclean => (1, copies),
+            _ => (1, 1),
         };
         let faults = fewest_faults(settings);
         Minimum {
