@@ -33,6 +33,14 @@ impl VotersRecord {
     pub const BOOTSTRAP: Offset = Offset(-1);
 }
 
+/// What the [check of steps](crate::proof) needs to know of a log, beside its offsets and epochs.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct LogFacts {
+    /// The last Voters record.
+    pub voters: Option<VotersRecord>,
+    pub is_damaged: bool,
+}
+
 /// The metadata log. [`Log::append`] is for batches from another leader,
 /// [`RaftLog::append_as_leader`] for this node's own.
 pub trait RaftLog: Log<Batch: Extent> {
@@ -67,8 +75,11 @@ pub trait RaftLog: Log<Batch: Extent> {
     /// Whether the log was damaged and has not yet been fetched again up to its former end. Until
     /// then the node does not vote and is not a candidate (Q3): a majority that includes it might
     /// lack the committed records that it has lost.
-    fn is_damaged(&self) -> bool {
-        false
+    fn is_damaged(&self) -> bool;
+
+    /// Not for the machine: a trace does not record this call, so that it does not depend on the check of steps.
+    fn facts(&self) -> LogFacts {
+        LogFacts { voters: self.voters_below(self.end()), is_damaged: self.is_damaged() }
     }
 
     /// The snapshot replaces the log below its end. A log that is shorter than the snapshot or

@@ -10,7 +10,7 @@ mod metadata;
 
 pub use data::DataLog;
 pub(crate) use metadata::is_covered;
-pub use metadata::{RaftLog, SnapshotId, Voters, VotersRecord};
+pub use metadata::{LogFacts, RaftLog, SnapshotId, Voters, VotersRecord};
 
 use crate::{EpochEnd, Offset};
 

@@ -141,7 +141,7 @@ impl<R: Rules> Quorum<R> {
             // would continue forever.
             return self.retry_later(io);
         }
-        io.log.truncate(to);
+        io.truncate(to);
         self.voters_truncated(io);
         self.fetch(io);
     }

@@ -11,7 +11,7 @@
 //! that it can ask for, and [`Message`] what nodes send each other. [`Quorum`] is the machine, with
 //! one file for each role and idea: `election`, `leader`, `follower`, `snapshot`, `membership` (the
 //! voters in force), `reconfigure` (changing them), `claims` (which messages a node believes), and
-//! `transition`, the only place where epoch, vote and role change.
+//! `transition`, the only place where epoch, vote and role change. `proof` checks each step against the proof.
 
 mod claims;
 mod commit_point;
@@ -23,6 +23,7 @@ mod membership;
 mod message;
 #[cfg(feature = "check")]
 mod packed;
+mod proof;
 mod quorum;
 mod reconfigure;
 mod role;

@@ -1,5 +1,6 @@
 //! The machine: its state, what it does after a restart, and which function handles which event.
 
+use super::proof::{Input, State, Step};
 use super::role::{Contact, FetchState, Follower, Leader, Role};
 use super::voters::{VoterSet, position, same_voter};
 use super::{Effect, Effects, ElectionDelay, Event, Gate, Message, RaftLog, StoredState, Timer};
@@ -46,6 +47,7 @@ pub struct Quorum<R> {
 pub(super) struct Io<'a, L: RaftLog> {
     pub(super) log: &'a mut L,
     pub(super) fx: &'a mut Effects<L::Batch>,
+    truncated_to: Option<Offset>,
 }
 
 impl<L: RaftLog> Io<'_, L> {
@@ -56,6 +58,11 @@ impl<L: RaftLog> Io<'_, L> {
     /// Sends when epoch and vote are on disk, because every message names an epoch (Q2).
     pub(super) fn send(&mut self, to: NodeId, message: Message<L::Batch>) {
         self.push(Effect::Send { to, message, gate: Gate::Stored });
+    }
+
+    pub(super) fn truncate(&mut self, to: Offset) {
+        self.log.truncate(to);
+        self.truncated_to = Some(to);
     }
 
     pub(super) fn set(&mut self, timer: Timer) {
@@ -146,8 +153,18 @@ impl<R: Rules> Quorum<R> {
         event: Event<L::Batch>,
         fx: &mut Effects<L::Batch>,
     ) {
+        let checks = self.rules.checks_steps();
+        let known = checks.then(|| (State::of(self, log), Input::of(&event, log), fx.len()));
+        let mut io = Io { log, fx, truncated_to: None };
+        self.handle(&mut io, event);
+        if let Some((before, input, first)) = known {
+            let (after, truncated_to) = (State::of(self, io.log), io.truncated_to);
+            Step { before, input, after, effects: &fx[first..], truncated_to }.check();
+        }
+    }
+
+    fn handle<L: RaftLog>(&mut self, io: &mut Io<'_, L>, event: Event<L::Batch>) {
         variants::note(&event);
-        let io = &mut Io { log, fx };
         match event {
             Event::Started => self.on_started(io),
             Event::Timeout(timer) => self.on_timeout(io, timer),
@@ -167,7 +184,7 @@ impl<R: Rules> Quorum<R> {
             Event::Resign => self.resign(io),
             Event::Unproved { from, message } => self.on_stranger(io, from, &message),
         }
-        variants::note_each(fx);
+        variants::note_each(io.fx);
     }
 
     fn on_started<L: RaftLog>(&mut self, io: &mut Io<'_, L>) {

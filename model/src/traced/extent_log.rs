@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 
 use super::{Answer, BatchSummary, LogState, Mark, RecordedLog};
 use crate::epochs::EpochCache;
-use crate::log::{DataLog, Log, RaftLog, SnapshotId, Voters, VotersRecord, flushed_after_restart};
+use crate::log::{DataLog, Log, LogFacts, RaftLog, SnapshotId, Voters, VotersRecord, flushed_after_restart};
 use crate::producer::{BatchHeader, Producers};
 use crate::{Epoch, EpochEnd, LeaderEpoch, NodeId, Offset};
 
@@ -17,6 +17,8 @@ pub struct ExtentLog {
     answers: RefCell<VecDeque<Answer>>,
     /// Whether the machine has called the log in another way than in the recording.
     is_lost: Cell<bool>,
+    /// The last answer about the voters. The machine asks after each change of the log.
+    voters: Cell<Option<VotersRecord>>,
 }
 
 impl ExtentLog {
@@ -172,11 +174,12 @@ impl RaftLog for ExtentLog {
     }
 
     fn voters_below(&self, _: Offset) -> Option<VotersRecord> {
-        self.next(|answer| match answer {
+        let record = self.next(|answer| match answer {
             Answer::Voters(record) => Some(record),
             _ => None,
-        })
-        .flatten()
+        });
+        self.voters.set(record.flatten());
+        self.voters.get()
     }
 
     fn append_voters(&mut self, epoch: Epoch, _: &Voters) {
@@ -194,6 +197,16 @@ impl RaftLog for ExtentLog {
             _ => None,
         })
         .flatten()
+    }
+
+    fn is_damaged(&self) -> bool {
+        let is_damaged = self.answers.borrow().front() == Some(&Answer::Damaged);
+        is_damaged && self.next(Some).is_some()
+    }
+
+    fn facts(&self) -> LogFacts {
+        let is_damaged = self.answers.borrow().contains(&Answer::Damaged);
+        LogFacts { voters: self.voters.get(), is_damaged }
     }
 
     fn cut_to_snapshot(&mut self, snapshot: SnapshotId) {

@@ -45,6 +45,8 @@ pub enum Answer {
     Producers(Producers),
     /// The Voters record below some offset (Q12).
     Voters(Option<VotersRecord>),
+    /// The metadata log is damaged (Q3). That it is not, is not recorded.
+    Damaged,
 }
 
 impl LogState {

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 
 use super::{Answer, BatchSummary, LogState, Mark};
 use crate::epochs::EpochCache;
-use crate::log::{DataLog, Extent, Log, RaftLog, SnapshotId, Voters, VotersRecord};
+use crate::log::{DataLog, Extent, Log, LogFacts, RaftLog, SnapshotId, Voters, VotersRecord};
 use crate::producer::{BatchHeader, EndedTransaction, Producers};
 use crate::{Epoch, EpochEnd, LeaderEpoch, NodeId, Offset};
 
@@ -202,6 +202,18 @@ impl<L: RecordedLog + RaftLog> RaftLog for RecordingLog<'_, L> {
         let noted = chunk.as_ref().map(|(bytes, last)| (L::chunk(bytes), *last));
         self.note(Answer::Chunk(noted));
         chunk
+    }
+
+    fn is_damaged(&self) -> bool {
+        let is_damaged = self.log.is_damaged();
+        if is_damaged {
+            self.note(Answer::Damaged);
+        }
+        is_damaged
+    }
+
+    fn facts(&self) -> LogFacts {
+        self.log.facts()
     }
 
     fn cut_to_snapshot(&mut self, snapshot: SnapshotId) {

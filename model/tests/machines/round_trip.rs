@@ -1,7 +1,8 @@
 //! The test that each machine has for its trace.
 
 use kraft_model::trace::{
-    Header, Recordable, Recorded, Recording, Replay, ReplayedEntry, Start, StepRecorder, begin_file,
+    Header, OptionalLog, Recordable, Recorded, Recording, Replay, ReplayedEntry, Start,
+    StepRecorder, begin_file,
 };
 use kraft_model::{ClusterId, Incarnation, NodeId};
 
@@ -10,14 +11,24 @@ use kraft_model::{ClusterId, Incarnation, NodeId};
 #[track_caller]
 pub fn assert_replays<M: Recordable<()>>(
     start: impl Into<Start>,
+    machine: M,
+    events: impl IntoIterator<Item = M::Event>,
+) -> M {
+    assert_replays_with_log(start, machine, (), events)
+}
+
+#[track_caller]
+pub fn assert_replays_with_log<M: Recordable<L>, L: OptionalLog>(
+    start: impl Into<Start>,
     mut machine: M,
+    mut log: L,
     events: impl IntoIterator<Item = M::Event>,
 ) -> M {
     let (mut recording, mut steps) = (Recording::default(), 0);
-    let mut track = recording.begin(1, &(), start).expect("the start can be encoded");
+    let mut track = recording.begin(1, &log, start).expect("the start can be encoded");
     for event in events {
         let recorder = StepRecorder { recording: &mut recording, track: &mut track, at: 2 };
-        recorder.step(&mut machine, &mut (), event, &mut Vec::new());
+        recorder.step(&mut machine, &mut log, event, &mut Vec::new());
         steps += 1;
     }
     let mut file = Vec::new();

@@ -80,6 +80,11 @@ pub enum Action {
     },
     /// The node loses its disk, and restarts with an empty one.
     Wipe(usize),
+    /// The node restarts, and finds its log damaged behind this many records.
+    Damage {
+        at: usize,
+        kept: usize,
+    },
     /// A message arrives that `from` has not sent: see `super::claims`. `kind` and `variant`
     /// determine its contents.
     Claim {

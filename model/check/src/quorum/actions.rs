@@ -1,7 +1,7 @@
 //! The actions that are possible in a state.
 
 use kraft_model::Epoch;
-use kraft_model::raft::{ElectionDelay, Timer};
+use kraft_model::raft::{ElectionDelay, RaftLog, Timer};
 
 use super::keys::index;
 use super::packet::Packet;
@@ -144,6 +144,10 @@ impl<const N: usize> QuorumModel<N> {
         if spent.wipes < bounds.wipes && !state.nodes[at].wiped {
             actions.push(Action::Wipe(at));
         }
+        if spent.damages < bounds.damages {
+            let records = state.nodes[at].log.durable.len();
+            actions.extend((0..records).map(|kept| Action::Damage { at, kept }));
+        }
         self.crashes(state, at, actions);
     }
 
@@ -188,8 +192,8 @@ impl<const N: usize> QuorumModel<N> {
     }
 
     /// Whether the response to an expired fetch can have an effect: only if it is the follower's
-    /// first from this leader.
+    /// first from this leader, or shows that its damaged log is whole again.
     fn expiry_matters(&self, state: &State<N>, from: usize) -> bool {
-        !state.nodes[from].packed.has_fetched()
+        !state.nodes[from].packed.has_fetched() || state.nodes[from].log.is_damaged()
     }
 }

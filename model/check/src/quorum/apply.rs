@@ -80,6 +80,7 @@ impl<const N: usize> QuorumModel<N> {
                 }
             }
             Action::Wipe(at) => turn.wipe(at),
+            Action::Damage { at, kept } => turn.damage(at, kept),
             Action::Claim { from, to, kind, epoch, variant } => {
                 let packet = claims::packet(turn.state, (from, to), (kind, epoch, variant));
                 turn.arrive(from, to, packet);
@@ -138,6 +139,7 @@ impl<const N: usize> QuorumModel<N> {
             Action::Partition(_) => spent.partitions += 1,
             Action::Crash { .. } => spent.crashes += 1,
             Action::Wipe(_) => spent.wipes += 1,
+            Action::Damage { .. } => spent.damages += 1,
             Action::Claim { from, .. } => spent.lies += u8::from(from < N),
             // Counted when the change has begun.
             Action::Add { .. } | Action::Remove { .. } => {}

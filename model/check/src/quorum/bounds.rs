@@ -39,6 +39,8 @@ pub struct Bounds {
     pub removes: u8,
     /// Lost disks. The node restarts with an empty one.
     pub wipes: u8,
+    /// Restarts at which a node finds damage in its log, and gives up the records from there on.
+    pub damages: u8,
     /// Whether a node from outside the cluster sends any messages, any number of times.
     pub strangers: bool,
     /// Messages in the name of a voter that has not sent them. With these, the only invariant is
@@ -137,6 +139,7 @@ impl Bounds {
             (self.removes, "voters removed"),
             (self.descriptions, "descriptions of a quorum without the receiver"),
             (self.wipes, "disks wiped"),
+            (self.damages, "damaged logs"),
             (if self.strangers { ANY_NUMBER } else { 0 }, "messages from a stranger"),
             (self.lies, "false messages of a voter"),
         ] {

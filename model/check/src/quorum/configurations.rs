@@ -23,6 +23,7 @@ pub(super) const NO_FAULTS: Bounds = Bounds {
     adds: 0,
     removes: 0,
     wipes: 0,
+    damages: 0,
     strangers: false,
     lies: 0,
     observers: None,
@@ -250,6 +251,17 @@ const TWO_OBSERVERS: Bounds = Bounds { epochs: 1, checks_voter_sets: true, ..THR
 /// log.
 pub(super) const WIPED: Bounds = Bounds { name: "quorum-wiped", wipes: 1, ..NO_FAULTS };
 
+/// A node loses the end of its log, from any record on. It must not vote until it has fetched those records again.
+pub(super) const DAMAGED: Bounds = Bounds { name: "quorum-damaged", damages: 1, ..NO_FAULTS };
+
+/// Five voters, of which two may lack a committed record, and two may elect each other.
+const FIVE_VOTERS: Bounds = Bounds {
+    name: "quorum-five-voters",
+    records: 0,
+    timeouts: 2,
+    ..NO_FAULTS
+};
+
 /// A node from outside the cluster sends any messages, and they have no effect.
 pub(super) const STRANGERS: Bounds =
     Bounds { name: "quorum-strangers", strangers: true, ..NO_FAULTS };
@@ -284,6 +296,8 @@ pub(crate) fn configurations() -> Vec<Configuration> {
         configuration!(QuorumModel::<3>::new(EVERY_ANSWER), Tier::Quick),
         configuration!(QuorumModel::<3>::new(LOSSY), Tier::Full),
         configuration!(QuorumModel::<3>::new(WIPED), Tier::Quick),
+        configuration!(QuorumModel::<3>::new(DAMAGED), Tier::Quick),
+        configuration!(QuorumModel::<5>::new(FIVE_VOTERS), Tier::Quick),
         configuration!(QuorumModel::<3>::new(STRANGERS), Tier::Quick),
         configuration!(QuorumModel::<3>::new(LIES), Tier::Quick),
         configuration!(QuorumModel::<3>::new(PREVOTE), Tier::Quick),

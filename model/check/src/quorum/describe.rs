@@ -5,7 +5,7 @@ use stateright::Model;
 use crate::counterexample::violated;
 use crate::first_steps::kind;
 use crate::scene::Scene;
-use crate::{Checked, Representative};
+use crate::{Checked, Representative, StepCheck};
 use kraft_model::log::Log;
 use kraft_model::raft::Timer;
 
@@ -150,6 +150,10 @@ impl<const N: usize> Checked for QuorumModel<N> {
         assert!(self.properties().iter().any(|known| known.name == property));
         rule_of(property)
     }
+
+    fn step_check(&self) -> StepCheck {
+        StepCheck::Strict
+    }
 }
 
 fn sentence<const N: usize>(before: &State<N>, action: &Action) -> String {
@@ -236,6 +240,9 @@ fn sentence<const N: usize>(before: &State<N>, action: &Action) -> String {
                 name(from),
                 describe_message(packet)
             )
+        }
+        Action::Damage { at, kept } => {
+            format!("{} restarts, and finds its log damaged from offset {kept} on", name(at))
         }
         Action::Wipe(at) => format!("{} loses its disk and restarts with an empty one", name(at)),
         Action::Resign(at) => format!("{} is stopped in an orderly way", name(at)),

@@ -31,8 +31,8 @@ pub(super) struct DiskLog {
     pub(super) placing: bool,
     /// The voters with which the disk was formatted. Empty in a static quorum.
     pub(super) formatted: VoterMask,
-    /// The process has found damage at its start (Q3). Only in [`super::alone`].
-    pub(super) is_damaged: bool,
+    /// The former end of a log in which a process has found damage at its start (Q3). 0 if the log is whole.
+    pub(super) damaged_up_to: u8,
 }
 
 impl DiskLog {
@@ -43,6 +43,9 @@ impl DiskLog {
     pub(super) fn flush(&mut self) {
         self.durable = self.written;
         self.flushed = self.written.end_small();
+        if self.flushed >= self.damaged_up_to {
+            self.damaged_up_to = 0;
+        }
     }
 
     pub(super) fn is_flushed(&self) -> bool {
@@ -61,8 +64,12 @@ impl DiskLog {
     /// rename of a snapshot and the cut of the log, the snapshot is right.
     pub(super) fn recovered(self, log: Run, placed: bool) -> Self {
         let snapshot = if self.placing && placed { self.incoming } else { self.placed };
-        let mut disk =
-            DiskLog { written: log, placed: snapshot, ..DiskLog::formatted(self.formatted) };
+        let mut disk = DiskLog {
+            written: log,
+            placed: snapshot,
+            damaged_up_to: self.damaged_up_to,
+            ..DiskLog::formatted(self.formatted)
+        };
         if disk.differs_from_snapshot() {
             disk.written = Run::empty(disk.placed.end());
         }
@@ -140,6 +147,9 @@ impl std::fmt::Debug for DiskLog {
         write!(f, "{:?}", self.written)?;
         if !self.is_flushed() {
             write!(f, " (flushed to {})", self.flushed)?;
+        }
+        if self.is_damaged() {
+            f.write_str(" (damaged)")?;
         }
         Ok(())
     }
@@ -236,7 +246,7 @@ impl RaftLog for DiskLog {
     }
 
     fn is_damaged(&self) -> bool {
-        self.is_damaged
+        self.damaged_up_to > 0
     }
 
     fn cut_to_snapshot(&mut self, snapshot: SnapshotId) {

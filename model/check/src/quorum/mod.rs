@@ -92,6 +92,8 @@ pub struct QuorumModel<const N: usize> {
     new_machines: [[Quorum<Mutated>; 2]; N],
     /// Whether the invariants of [`probes`] are checked too.
     is_probed: bool,
+    /// Whether a machine learns that its log is damaged. Only a negative control hides it.
+    notices_damage: bool,
     /// If there are any, only these links delay messages: see [`late`].
     slow_links: &'static [late::Link],
 }
@@ -111,6 +113,7 @@ impl<const N: usize> QuorumModel<N> {
             formatted,
             new_machines,
             is_probed: false,
+            notices_damage: true,
             slow_links: &[],
         }
     }

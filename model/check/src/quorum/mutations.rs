@@ -17,16 +17,22 @@ macro_rules! mutation {
     ($bug:ident is killed among $nodes:literal by $bounds:expr) => {
         mutation!($bug, Killed, $nodes, $bounds)
     };
+    ($bug:ident leaves the proof among $nodes:literal in $bounds:expr) => {
+        mutation!($bug, Killed, of, $nodes, $bounds)
+    };
     ($bug:ident survives $bounds:expr) => {
         mutation!($bug survives among 3 in $bounds)
     };
     ($bug:ident survives among $nodes:literal in $bounds:expr) => {
         mutation!($bug, Survives, $nodes, $bounds)
     };
-    ($bug:ident, $expected:ident, $nodes:literal, $bounds:expr) => {{
+    ($bug:ident, $expected:ident, $nodes:literal, $bounds:expr) => {
+        mutation!($bug, $expected, without_step_check, $nodes, $bounds)
+    };
+    ($bug:ident, $expected:ident, $erase:ident, $nodes:literal, $bounds:expr) => {{
         const SOUND: Bounds = $bounds;
         const BOUNDS: Bounds = Bounds { rules: Mutated(Some(Bug::$bug)), ..SOUND };
-        mutated!($bug, $expected, QuorumModel::<$nodes>::new(BOUNDS), QuorumModel::<$nodes>::new(SOUND))
+        mutated!($bug, $expected, $erase, QuorumModel::<$nodes>::new(BOUNDS), QuorumModel::<$nodes>::new(SOUND))
     }};
 }
 
@@ -37,6 +43,8 @@ const FIGURE_8: Bounds = Bounds { epochs: 4, records: 0, timeouts: 4, ..NO_FAULT
 /// Two candidates in one epoch, whose vote requests cross.
 const TWO_CANDIDATES: Bounds =
     Bounds { epochs: 1, records: 0, delivery: Delivery::InOrder, ..NO_FAULTS };
+
+const ONE_CRASH: Bounds = Bounds { crashes: 1, ..NO_FAULTS };
 
 /// Three epochs, so that logs can diverge and be truncated.
 const THREE_EPOCHS: Bounds = Bounds { epochs: 3, timeouts: 3, ..NO_FAULTS };
@@ -97,6 +105,7 @@ pub(crate) fn mutations() -> Vec<Mutation> {
     let mut all = of_elections();
     all.extend(of_the_log());
     all.extend(of_voters());
+    all.extend(of_steps().into_iter().map(|(mutation, _)| mutation));
     all
 }
 
@@ -110,13 +119,13 @@ fn of_elections() -> Vec<Mutation> {
         mutation!(MajorityIsHalf is killed by NO_FAULTS),
         mutation!(PrevoteIsVote is killed by NO_FAULTS),
         mutation!(PrevoteUnderLiveLeader is killed by PREVOTE),
-        mutation!(RestartAsLeader is killed by Bounds { crashes: 1, ..NO_FAULTS }),
-        mutation!(RestartAsCandidate is killed by Bounds { crashes: 1, ..NO_FAULTS }),
+        mutation!(RestartAsLeader is killed by ONE_CRASH),
+        mutation!(RestartAsCandidate is killed by ONE_CRASH),
         mutation!(HeedStrangers is killed by STRANGERS),
         mutation!(StopOnClaim is killed by LIES),
-        mutation!(DropPrevote survives Bounds { crashes: 1, ..NO_FAULTS }),
+        mutation!(DropPrevote survives ONE_CRASH),
         mutation!(DropPrevote is killed by PREVOTE),
-        mutation!(DropCheckQuorum survives Bounds { crashes: 1, ..NO_FAULTS }),
+        mutation!(DropCheckQuorum survives ONE_CRASH),
         mutation!(DropEndQuorum survives Bounds { crashes: 1, resigns: 1, ..NO_FAULTS }),
     ]
 }
@@ -125,7 +134,7 @@ fn of_the_log() -> Vec<Mutation> {
     vec![
         mutation!(CommitOldEpoch is killed by FIGURE_8),
         mutation!(HwAtEpochStart is killed by FIGURE_8),
-        mutation!(CountUnflushed is killed by Bounds { crashes: 1, ..NO_FAULTS }),
+        mutation!(CountUnflushed is killed by ONE_CRASH),
         mutation!(AckOwnEnd is killed by NO_FAULTS),
         mutation!(CommitOnNack is killed by NO_FAULTS),
         mutation!(IgnoreDivergence is killed by NO_FAULTS),
@@ -150,4 +159,63 @@ fn of_voters() -> Vec<Mutation> {
         mutation!(AddBeforeCaughtUp survives among 4 in RECONFIG),
         mutation!(RemovedLeaderLeads survives among 4 in RECONFIG),
     ]
+}
+
+/// The bugs whose first wrong step is found, each with the condition of the proof that it breaks.
+fn of_steps() -> Vec<(Mutation, &'static str)> {
+    [of_election_steps(), of_log_steps(), of_voter_steps()].concat()
+}
+
+fn of_election_steps() -> Vec<(Mutation, &'static str)> {
+    vec![
+        (mutation!(VoteBeforeDurable leaves the proof among 3 in NO_FAULTS), "an epoch is stored before a message tells of it"),
+        (mutation!(VoteTwice leaves the proof among 3 in TWO_CANDIDATES), "a node votes once in an epoch"),
+        (mutation!(SkipLogUpToDate leaves the proof among 3 in NO_FAULTS), "a node votes only for a log as complete as its own"),
+        (mutation!(StaleVoteCounts leaves the proof among 3 in LATE_VOTE), "a leader has the votes of a majority of the voters"),
+        (mutation!(MajorityIsHalf leaves the proof among 3 in NO_FAULTS), "a leader has the votes of a majority of the voters"),
+        (mutation!(PrevoteIsVote leaves the proof among 3 in NO_FAULTS), "a leader has the votes of a majority of the voters"),
+        (mutation!(RestartAsLeader leaves the proof among 3 in ONE_CRASH), "a restarted node is neither leader nor candidate"),
+        (mutation!(RestartAsCandidate leaves the proof among 3 in ONE_CRASH), "a restarted node is neither leader nor candidate"),
+        (mutation!(VoterWithoutDirectory leaves the proof among 3 in WIPED), "a node votes only under its own directory id"),
+    ]
+}
+
+fn of_log_steps() -> Vec<(Mutation, &'static str)> {
+    vec![
+        (mutation!(CommitOldEpoch leaves the proof among 3 in FIGURE_8), "a leader commits only up to a record of its epoch"),
+        (mutation!(HwAtEpochStart leaves the proof among 3 in FIGURE_8), "a leader commits only up to a record of its epoch"),
+        (mutation!(CountUnflushed leaves the proof among 3 in ONE_CRASH), "a voter fetches only behind flushed records"),
+        (mutation!(AckOwnEnd leaves the proof among 3 in NO_FAULTS), "a leader takes only fetches that agree with its log"),
+        (mutation!(CommitOnNack leaves the proof among 3 in NO_FAULTS), "a leader takes only fetches that agree with its log"),
+        (mutation!(IgnoreDivergence leaves the proof among 3 in NO_FAULTS), "a leader takes only fetches that agree with its log"),
+        (mutation!(TruncateThenAppend leaves the proof among 3 in THREE_EPOCHS), "a follower truncates only behind the divergence"),
+        (mutation!(HwFromDivergence leaves the proof among 3 in THREE_EPOCHS), "a follower's high watermark rises only to its leader's, within its log"),
+        (mutation!(HwBeyondOwnEnd leaves the proof among 3 in NO_FAULTS), "a follower's high watermark rises only to its leader's, within its log"),
+        (mutation!(SnapshotOffByOne leaves the proof among 3 in SNAPSHOT), "a log drops only committed records that its snapshot has"),
+    ]
+}
+
+fn of_voter_steps() -> Vec<(Mutation, &'static str)> {
+    vec![
+        (mutation!(CountRemovedLeader leaves the proof among 4 in REMOVAL), "a leader commits only what a majority of the voters has flushed"),
+        (mutation!(TwoUncommittedVoterSets leaves the proof among 5 in TWO_ADDITIONS), "a leader changes the voters only after the last change is committed"),
+        (mutation!(ReconfigureBeforeCommit leaves the proof among 4 in RECONFIG), "a leader changes the voters only after a commit in its epoch"),
+        (mutation!(VotersOnCommit leaves the proof among 4 in RECONFIG), "the voters in force are those of the log"),
+        (mutation!(VotersSurviveTruncation leaves the proof among 4 in TRUNCATED_VOTERS), "the voters in force are those of the log"),
+    ]
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::SearchLimits;
+
+    #[test]
+    fn each_bug_breaks_its_condition_of_the_proof() {
+        for (mutation, condition) in super::of_steps() {
+            let outcome = (mutation.search)(&SearchLimits::default());
+            let steps = outcome.violation.map(|it| it.steps).unwrap_or_default();
+            let last = steps.last().map_or("no step is wrong", |step| &step.text);
+            assert!(last.ends_with(condition), "{}: {last}", mutation.bug.name());
+        }
+    }
 }

@@ -2,7 +2,7 @@
 
 use stateright::Model;
 
-use super::configurations::{NO_FAULTS, PREVOTE, RECONFIG, SNAPSHOT};
+use super::configurations::{DAMAGED, NO_FAULTS, PREVOTE, RECONFIG, SNAPSHOT};
 use super::record::{Record, Run};
 use super::state::State;
 use super::{Bounds, Delivery, QuorumModel, describe, properties};
@@ -110,6 +110,12 @@ fn a_check_that_counts_unflushed_records_misses_what_a_crash_would_lose() {
     };
     assert!(!finds_violation(model(), Check::Weakened(before_the_crash)));
     assert!(!finds_violation(QuorumModel::<3>::new(bounds), Check::Invariant(describe::DURABLE)));
+}
+
+#[test]
+fn a_voter_that_does_not_know_of_its_damage_elects_a_leader_without_a_committed_record() {
+    let model = QuorumModel { notices_damage: false, ..QuorumModel::<3>::new(DAMAGED) };
+    assert!(finds_violation(model, Check::Invariant(describe::COMPLETE)));
 }
 
 /// Has all invariants.

@@ -5,6 +5,7 @@ use stateright::Property;
 use kraft_model::Offset;
 use kraft_model::invariant::quorum as invariant;
 use kraft_model::log::Log;
+use kraft_model::raft::RaftLog;
 
 use super::disk::DiskLog;
 use super::keys::index;
@@ -71,7 +72,7 @@ pub(super) fn invariants<const N: usize>(bounds: &Bounds) -> Vec<Property<Quorum
         Property::always(describe::COMPLETE, |_, s| all(s, invariant::leader_is_complete)),
         Property::always(describe::IMMUTABLE, |_, s| all(s, invariant::committed_never_changes)),
     ];
-    if bounds.wipes == 0 {
+    if bounds.wipes == 0 && bounds.damages == 0 {
         invariants.push(Property::always(describe::DURABLE, |_, s: &State<N>| {
             let full_logs = full_logs(s);
             let voters = s.history.committed_by.members().map(|at| view(s, at, &full_logs[at]));
@@ -174,6 +175,11 @@ pub(super) fn witnesses<const N: usize>(bounds: &Bounds) -> Vec<Property<QuorumM
     if bounds.wipes > 0 {
         reached.push(Property::sometimes("a node on a second disk follows", |_, s: &State<N>| {
             s.nodes.iter().any(|node| node.wiped && node.log.end().0 > 0)
+        }));
+    }
+    if bounds.damages > 0 {
+        reached.push(Property::sometimes("a damaged log is whole again", |_, s: &State<N>| {
+            s.spent.damages > 0 && s.nodes.iter().all(|node| !node.log.is_damaged())
         }));
     }
     if bounds.partitions > 0 {

@@ -107,6 +107,9 @@ impl<'a, const N: usize> Turn<'a, N> {
         };
         let mut fx = std::mem::take(&mut self.fx);
         let node = &mut self.state.nodes[at];
+        if node.log.is_damaged() && node.has_caught_up(&event) {
+            node.log.damaged_up_to = 0;
+        }
         machine.step(&mut node.log, event, &mut fx);
         node.packed = machine.packed();
         for effect in fx.drain(..) {
@@ -301,6 +304,16 @@ impl<'a, const N: usize> Turn<'a, N> {
         self.lose_connections(at, 0);
         let log = DiskLog::formatted(self.model.formatted);
         self.reboot(Node::boot(self.model, at, true, log, QuorumFile::default()), at);
+    }
+
+    /// The node restarts with only the first `kept` records of its log.
+    pub(super) fn damage(&mut self, at: usize, kept: usize) {
+        let node = &mut self.state.nodes[at];
+        if self.model.notices_damage {
+            node.log.damaged_up_to = node.log.damaged_up_to.max(node.log.durable.end_small());
+        }
+        let (log, stored) = (node.log.durable.prefix(kept), node.file.stored);
+        self.crash(at, log, false, stored, 0);
     }
 
     fn lose_connections(&mut self, at: usize, late: u8) {

@@ -1,6 +1,6 @@
 //! Describes the model's invariants and steps in words.
 
-use crate::Checked;
+use crate::{Checked, StepCheck};
 
 use super::{Action, QuorumAbstract, State};
 use crate::quorum::describe::{NO_VIOLATION, rule_of};
@@ -36,6 +36,10 @@ impl<const N: usize> Checked for QuorumAbstract<N> {
             NO_VIOLATION => "Q8: no follower has to truncate committed records",
             _ => rule_of(property),
         }
+    }
+
+    fn step_check(&self) -> StepCheck {
+        StepCheck::Strict
     }
 }
 

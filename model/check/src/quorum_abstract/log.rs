@@ -161,6 +161,10 @@ impl RaftLog for FlushedLog {
         None
     }
 
+    fn is_damaged(&self) -> bool {
+        false
+    }
+
     fn cut_to_snapshot(&mut self, _: SnapshotId) {
         unreachable!("this model takes no snapshots")
     }

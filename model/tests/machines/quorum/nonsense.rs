@@ -2,12 +2,14 @@
 
 use kraft_model::invariant::quorum::has_the_right_timers;
 use kraft_model::raft::{
-    ElectionDelay, EndQuorumEpoch, Event, Fetch, FetchOutcome, FetchResponse, Message, StoredState,
-    Timer, Vote, VoteResponse,
+    ElectionDelay, EndQuorumEpoch, Event, Fetch, FetchOutcome, FetchResponse, Message, Quorum,
+    Start, StoredState, Timer, Vote, VoteResponse,
 };
-use kraft_model::{Epoch, ErrorCode, NodeId, Offset};
+use kraft_model::trace::{Answer, ExtentLog};
+use kraft_model::{Epoch, ErrorCode, NodeId, Offset, Shipped};
 
-use super::cluster::{Batch, Cluster, MemoryLog, key};
+use super::cluster::{Batch, Cluster, MemoryLog, key, set};
+use crate::round_trip::assert_replays_with_log;
 
 const ELECTION: Timer = Timer::Election(ElectionDelay::Full);
 
@@ -158,6 +160,27 @@ fn a_voter_with_a_damaged_log_does_not_vote_even_without_a_pre_vote() {
         };
         let answer = cluster.request_vote(2, vote);
         assert_eq!((answer.granted, cluster.node(2).machine.vote().is_some()), (granted, granted));
+    }
+}
+
+#[test]
+fn a_voter_with_a_damaged_log_does_not_vote_while_a_trace_is_recorded() {
+    for (answers, vote) in [(vec![], Some(key(1))), (vec![Answer::Damaged], None)] {
+        let (me, voters, stored) = (key(2), set(&[1, 2, 3]), StoredState::default());
+        let mut log = ExtentLog::default();
+        let machine = Quorum::new(Shipped, me, &voters, stored, &log);
+        log.prepare(None, answers);
+        let request = Vote {
+            epoch: Epoch(1),
+            candidate: key(1),
+            voter: me,
+            last_epoch: Epoch(0),
+            end: Offset::ZERO,
+            pre_vote: false,
+        };
+        let event = Event::Received { from: NodeId(1), message: Message::Vote(request) };
+        let start = Start { me, voters, stored, record: None };
+        assert_eq!(assert_replays_with_log(start, machine, log, [event]).vote(), vote);
     }
 }
 

@@ -73,7 +73,8 @@ impl State {
         match *input {
             Input::Event(ref event) => self.handle(event),
             Input::Restart { is_damaged } => {
-                let log = DiskLog { is_damaged, ..self.log.recovered(self.log.written, false) };
+                let damaged_up_to = if is_damaged { u8::MAX } else { 0 };
+                let log = DiskLog { damaged_up_to, ..self.log.recovered(self.log.written, false) };
                 let (state, effects) =
                     State::start(model, log, self.known.stored, self.known.links);
                 *self = state;

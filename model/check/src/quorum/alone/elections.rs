@@ -2,7 +2,7 @@
 
 use kraft_model::log::Log;
 use kraft_model::raft::{
-    Effect, ElectionDelay, Gate, Message, StoredState, Timer, Vote, VoteResponse,
+    RaftLog,    Effect, ElectionDelay, Gate, Message, StoredState, Timer, Vote, VoteResponse,
 };
 use kraft_model::{ErrorCode, NodeId};
 
@@ -55,7 +55,7 @@ pub(super) fn votes(step: &Step<'_>) -> Verdict {
 fn may_grant(State { machine, log, .. }: &State, vote: &Vote) -> bool {
     let is_complete = (vote.last_epoch.0, vote.end) >= (log.last_epoch(), log.end());
     match machine.vote() {
-        _ if log.is_damaged => false,
+        _ if log.is_damaged() => false,
         _ if vote.epoch > machine.epoch() => is_complete,
         _ if vote.pre_vote => is_complete && !machine.is_leader() && !machine.has_fetched(),
         Some(chosen) => chosen == vote.candidate,
@@ -96,7 +96,7 @@ fn role_after(state: &State, round: &Round, response: &VoteResponse) -> &'static
     match round.is_pre_vote {
         false if wins => "Leader",
         false => "Candidate",
-        true if wins && !state.log.is_damaged => "Candidate",
+        true if wins && !state.log.is_damaged() => "Candidate",
         true if !wins && may_win && !is_led => "Prospective",
         true if is_led || state.machine.leader().is_some() => "Follower",
         true => "Unattached",

@@ -21,10 +21,10 @@ pub(super) use config::configurations;
 use kraft_model::raft::{Effect, Effects, ElectionDelay, Timer};
 
 use super::record::Run;
-use crate::Checked;
 use crate::first_steps::kind;
 use crate::frame::{model, properties, rule_of};
 use crate::judged::{Move, list_moves};
+use crate::{Checked, StepCheck};
 use config::AloneModel;
 use invariants::{INVARIANTS, judge};
 use state::{Input, State, Step};
@@ -81,6 +81,10 @@ impl Checked for AloneModel {
             machine.high_watermark(),
             findings.in_words()
         )
+    }
+
+    fn step_check(&self) -> StepCheck {
+        StepCheck::Strict
     }
 
     fn kind_of(&self, _: &State, action: &Action) -> String {
