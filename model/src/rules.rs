@@ -203,6 +203,10 @@ bugs! {
     FenceTwoAtOnce = "fence-two-at-once",
     /// B4: a stopping broker leaves the ISRs.
     StoppingStaysInIsr = "stopping-stays-in-isr",
+    /// K3: a new controller gives each unfenced broker a session, which can expire.
+    NoSessionAfterFailover = "no-session-after-failover",
+    /// P5: each partition changes by the settings of its own topic.
+    SettingsOfFirstTopic = "settings-of-first-topic",
     /// B4: an unregistered broker leaves the ISRs.
     UnregisterKeepsIsr = "unregister-keeps-isr",
     /// P1: only active replicas are in a new partition's ISR.

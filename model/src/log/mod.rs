@@ -48,6 +48,11 @@ pub trait Log {
 
     /// Removes all records; the empty log continues at `start` (F1 for data, Q11 for metadata).
     fn restart_at(&mut self, start: Offset);
+
+    /// Whether a write has failed. The other functions are then meaningless, and the shell drops the effects of the step.
+    fn has_failed(&self) -> bool {
+        false
+    }
 }
 
 /// [`Log::flushed`] on a disk after [`Log::restart_at`], until the next flush: even the empty log has a start that is not

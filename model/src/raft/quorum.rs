@@ -157,7 +157,7 @@ impl<R: Rules> Quorum<R> {
         let known = checks.then(|| (State::of(self, log), Input::of(&event, log), fx.len()));
         let mut io = Io { log, fx, truncated_to: None };
         self.handle(&mut io, event);
-        if let Some((before, input, first)) = known {
+        if let Some((before, input, first)) = known.filter(|_| !io.log.has_failed()) {
             let (after, truncated_to) = (State::of(self, io.log), io.truncated_to);
             Step { before, input, after, effects: &fx[first..], truncated_to }.check();
         }

@@ -118,7 +118,9 @@ impl<R: Rules> Replica<R> {
         }
         let (before, input, first) = (State::of(self, log), Input::of(&event, log), fx.len());
         self.handle(log, event, fx);
-        Step { before, input, after: State::of(self, log), effects: &fx[first..] }.check();
+        if !log.has_failed() {
+            Step { before, input, after: State::of(self, log), effects: &fx[first..] }.check();
+        }
     }
 
     fn handle<L: DataLog>(&mut self, log: &mut L, event: Event<L::Batch>, fx: &mut Effects) {

@@ -236,10 +236,6 @@ impl RecordedLog for SmallLog {
     fn latest_snapshot(&self) -> Option<SnapshotId> {
         None
     }
-
-    fn has_failed(&self) -> bool {
-        false
-    }
 }
 
 fn header(base: Offset, record: &SmallRecord) -> BatchHeader {

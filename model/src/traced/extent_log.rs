@@ -5,7 +5,9 @@ use std::collections::VecDeque;
 
 use super::{Answer, BatchSummary, LogState, Mark, RecordedLog};
 use crate::epochs::EpochCache;
-use crate::log::{DataLog, Log, LogFacts, RaftLog, SnapshotId, Voters, VotersRecord, flushed_after_restart};
+use crate::log::{
+    DataLog, Log, LogFacts, RaftLog, SnapshotId, Voters, VotersRecord, flushed_after_restart,
+};
 use crate::producer::{BatchHeader, Producers};
 use crate::{Epoch, EpochEnd, LeaderEpoch, NodeId, Offset};
 
@@ -123,10 +125,6 @@ impl RecordedLog for ExtentLog {
 
     fn latest_snapshot(&self) -> Option<SnapshotId> {
         self.state.snapshot
-    }
-
-    fn has_failed(&self) -> bool {
-        false
     }
 }
 

@@ -22,9 +22,6 @@ pub trait RecordedLog: Log<Batch: Extent> {
     /// The latest snapshot; a data log has none.
     fn latest_snapshot(&self) -> Option<SnapshotId>;
 
-    /// Whether a write has failed. The other functions are then meaningless.
-    fn has_failed(&self) -> bool;
-
     fn mark(&self) -> Mark {
         Mark {
             start: self.start(),
@@ -80,7 +77,7 @@ impl<L: RecordedLog> OptionalLog for L {
     }
 
     fn has_failed(&self) -> bool {
-        RecordedLog::has_failed(self)
+        Log::has_failed(self)
     }
 }
 
@@ -129,6 +126,10 @@ impl<L: RecordedLog> Log for RecordingLog<'_, L> {
 
     fn append(&mut self, batch: L::Batch) {
         self.log.append(batch);
+    }
+
+    fn has_failed(&self) -> bool {
+        self.log.has_failed()
     }
 
     fn truncate(&mut self, to: Offset) {

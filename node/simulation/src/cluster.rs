@@ -331,9 +331,11 @@ fn run_here(setup: &Setup) -> (Counts, Result<(), Failure>) {
     // Only some runs have it.
     let _ = std::fs::remove_dir_all(orders_dir());
     let mut counts = cluster.count();
-    if result.as_ref().is_err_and(|failure| failure.0.starts_with(EXCUSE)) {
+    let harm = result.err();
+    let is_excused = harm.as_ref().is_some_and(|failure| failure.0.starts_with(EXCUSE));
+    if is_excused {
         counts.insert("excused rollbacks", 1);
-        return (counts, Ok(()));
     }
-    (counts, result)
+    let failure = harm.filter(|_| !is_excused).or_else(|| cluster.judge.unproved().map(Failure));
+    (counts, failure.map_or(Ok(()), Err))
 }

@@ -96,6 +96,7 @@ fn bugs_in_the_machines_are_found() {
     let expected = [
         ("restart-as-leader", "a restarted node is neither leader nor candidate"),
         ("append-fenced-producer", "an idempotent producer's records appear once and in order"),
+        ("count-unflushed", "each step is a step of the proof"),
         ("append-under-min-isr", "acks=all is refused while the ISR is below min.insync.replicas"),
     ];
     for (bug, promise) in expected {

@@ -26,6 +26,7 @@ mod differing_files;
 mod disks;
 mod docker_api;
 mod durability;
+mod eligibility;
 mod failover;
 mod features;
 mod fixtures;

@@ -2,6 +2,7 @@
 
 mod explanation;
 mod explorer;
+mod guarantees;
 mod junit;
 mod list;
 mod outcome;
@@ -18,12 +19,14 @@ use kraft_model::Bug;
 use kraft_output::{Context, Failure, OutputArgs, notice};
 use outcome::Outcome;
 use replay::Recorded;
+use show::Lines;
 
 /// Check the protocol exhaustively within bounds: all orders of events, with crashes and lost
 /// messages
 ///
 /// kraft check --list; kraft check replica; kraft check --mutate join-below-high-watermark. For the
-/// settings of your own topics, see 'kraft durability'.
+/// settings of your own topics, see 'kraft durability'. Without names, the output is a table of kraft's
+/// guarantees, after the models that have failed.
 ///
 /// JSON: [{model, about, invariants, bounds, tier, mutation, unique, generated, depth, seconds, collision_chance,
 /// verdict, known_violations: [{rule, invariant, case}], reached, missed, violated, rule, trace, actions,
@@ -42,6 +45,9 @@ pub struct CheckArgs {
     /// many hours [default: quick, and all with --list]
     #[arg(long, value_enum)]
     tier: Option<TierArg>,
+    /// Print the bounds, invariants and verdict of each model, as for models that you name
+    #[arg(long)]
+    details: bool,
     /// Stop a model after about this number of generated states
     #[arg(long, value_name = "STATES")]
     states: Option<usize>,
@@ -117,7 +123,9 @@ pub fn run(args: &CheckArgs) -> Result<(), Failure> {
         return explorer::run(&jobs, address);
     }
     let threads = args.threads.unwrap_or_else(run::cores).max(1);
-    let mut outcomes = run::all(&jobs, threads, args.states.unwrap_or(usize::MAX));
+    let is_whole_tier = args.models.is_empty() && args.mutate.is_none();
+    let lines = if is_whole_tier && !args.details { Lines::OfFailures } else { Lines::OfAll };
+    let mut outcomes = run::all(&jobs, threads, args.states.unwrap_or(usize::MAX), lines);
     let written = args.report.as_deref().map_or(Ok(()), |path| {
         for (job, outcome) in jobs.iter().zip(&mut outcomes) {
             outcome.first_steps = job.first_steps();
@@ -128,7 +136,10 @@ pub fn run(args: &CheckArgs) -> Result<(), Failure> {
     let written =
         written.and(write_page(args, || explanation::page(&show::summary(&outcomes), explained)));
     // A long search is not lost with its report.
-    args.output.answer(&outcomes, |outcomes| show::outcomes(outcomes))?;
+    args.output.answer(&outcomes, |outcomes| match is_whole_tier {
+        true => show::tier(outcomes, lines),
+        false => show::outcomes(outcomes),
+    })?;
     written?;
     if outcomes.iter().all(|outcome| outcome.as_expected) {
         Ok(())
@@ -241,7 +252,7 @@ mod tests {
         for bug in ["successor-unflushed", "deletion-hides-rollback"] {
             let searches = mutations(bug, &[]).expect("a model searches for the bug");
             let jobs: Vec<_> = searches.into_iter().map(run::Job::from).collect();
-            let text = show::outcomes(&run::all(&jobs, 1, usize::MAX));
+            let text = show::outcomes(&run::all(&jobs, 1, usize::MAX, Lines::OfAll));
             let places = ["The bug breaks", "\nGiven: ", "\nAt first: ", "\n   1  "]
                 .map(|part| text.find(part));
             assert!(places[0].is_some() && places.is_sorted(), "{text}");
@@ -255,6 +266,7 @@ mod tests {
             &[run::Job::from(model.expect("the model exists"))],
             1,
             usize::MAX,
+            Lines::OfAll,
         ));
         assert!(text.contains("holds; known violation beyond the bounds: R6"), "{text}");
         assert!(text.contains("It fails if a leader that is alone in its ISR"), "{text}");

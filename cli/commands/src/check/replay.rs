@@ -117,7 +117,7 @@ impl Recorded {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{mutations, run};
+    use super::super::{mutations, run, show};
     use super::*;
 
     #[test]
@@ -125,7 +125,8 @@ mod tests {
         let searches =
             mutations("join-below-high-watermark", &[]).expect("a model searches for the bug");
         let jobs: Vec<_> = searches.into_iter().map(run::Job::from).collect();
-        let report = serde_json::to_string(&run::all(&jobs, 1, usize::MAX)).expect("a report");
+        let report = serde_json::to_string(&run::all(&jobs, 1, usize::MAX, show::Lines::OfAll))
+            .expect("a report");
         let recorded = || serde_json::from_str::<Vec<Recorded>>(&report).expect("a valid report");
         for violation in recorded() {
             let steps = violation.actions.len();

@@ -12,6 +12,7 @@ use kraft_check::{
 use kraft_output::{grouped, notice};
 
 use super::outcome::Outcome;
+use super::show::Lines;
 
 /// An exploration and its expected result.
 pub(super) struct Job {
@@ -103,8 +104,11 @@ pub(super) fn cores() -> usize {
 ///
 /// The last jobs start first. They have the largest bounds and take the longest, so the others can
 /// run beside them.
-pub(super) fn all(jobs: &[Job], threads: usize, states: usize) -> Vec<Outcome> {
-    let screen = Screen::new();
+pub(super) fn all(jobs: &[Job], threads: usize, states: usize, lines: Lines) -> Vec<Outcome> {
+    if lines == Lines::OfFailures {
+        notice(&format!("checking {} models, {threads} at a time", jobs.len()));
+    }
+    let screen = Screen::new(lines);
     let left = AtomicUsize::new(jobs.len());
     let outcomes: Mutex<Vec<Option<Outcome>>> = Mutex::new(vec![None; jobs.len()]);
     thread::scope(|scope| {
@@ -129,19 +133,20 @@ fn take(left: &AtomicUsize) -> Option<usize> {
 }
 
 /// A progress line on standard error for each running exploration. If standard error is no
-/// terminal, there is only a notice at the start of each.
+/// terminal, there is at most a notice at the start of each.
 struct Screen {
     bars: Option<MultiProgress>,
+    lines: Lines,
 }
 
 /// The time between two updates of a line.
 const REDRAW: Duration = Duration::from_millis(200);
 
 impl Screen {
-    fn new() -> Screen {
+    fn new(lines: Lines) -> Screen {
         let is_watched = std::io::IsTerminal::is_terminal(&std::io::stderr());
         let bars = || MultiProgress::with_draw_target(ProgressDrawTarget::stderr());
-        Screen { bars: is_watched.then(bars) }
+        Screen { bars: is_watched.then(bars), lines }
     }
 
     fn watch(&self, job: &Job, states: usize) -> Outcome {
@@ -149,7 +154,9 @@ impl Screen {
         let budget =
             SearchLimits { states, progress: Arc::clone(&progress), ..SearchLimits::default() };
         let Some(bars) = &self.bars else {
-            notice(&job.announcement());
+            if self.lines == Lines::OfAll {
+                notice(&job.announcement());
+            }
             return job.run(&budget);
         };
         let bar = bars.add(ProgressBar::no_length());
@@ -172,8 +179,10 @@ impl Screen {
             outcome.verdict_text(),
             outcome.unique
         );
-        // Standard error may be closed; the result has everything.
-        let _ = bars.println(line);
+        if self.lines.include(&outcome) {
+            // Standard error may be closed; the result has everything.
+            let _ = bars.println(line);
+        }
         outcome
     }
 }

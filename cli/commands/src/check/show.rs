@@ -3,7 +3,28 @@
 use kraft_output::{grouped, or_dash, table};
 
 use super::explanation::Explanation;
+use super::guarantees;
 use super::outcome::{KnownViolation, Outcome, Verdict};
+
+/// The models that get lines of their own.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Lines {
+    OfAll,
+    OfFailures,
+}
+
+impl Lines {
+    pub(super) fn include(self, outcome: &Outcome) -> bool {
+        self == Lines::OfAll || !outcome.as_expected
+    }
+}
+
+/// The outcomes of all models of a tier.
+pub(super) fn tier(all: &[Outcome], lines: Lines) -> String {
+    let shown = Vec::from_iter(all.iter().filter(|outcome| lines.include(outcome)).cloned());
+    let models = if shown.is_empty() { String::new() } else { outcomes(&shown) + "\n" };
+    models + &guarantees::text(all)
+}
 
 pub(super) fn outcomes(outcomes: &[Outcome]) -> String {
     summary(outcomes) + &String::from_iter(outcomes.iter().map(counterexample))

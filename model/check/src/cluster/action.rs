@@ -70,6 +70,12 @@ pub enum Action {
     Reassign,
     /// An operator sets min.insync.replicas.
     Configure,
+    /// An operator asks for the election of the preferred replica.
+    ElectPreferred,
+    /// An operator unregisters the broker, which may still run.
+    Unregister {
+        broker: u8,
+    },
     /// An operator stops the broker in an orderly way.
     Stop {
         broker: u8,

@@ -3,13 +3,17 @@
 use super::action::{Action, Receiver};
 use super::config::ClusterModel;
 use super::process::next_image;
-use super::state::{AlterMessage, BROKERS, Broker, LifecycleRequest, State, node};
+use super::state::{AlterMessage, BROKERS, Broker, LifecycleRequest, State, node, partition};
 
 impl ClusterModel {
     pub(super) fn list_actions(&self, state: &State, all: &mut Vec<Action>) {
         self.list_quorum_actions(state, all);
         for (index, broker) in (0..).zip(&state.brokers) {
             self.list_alter_actions(state, index, all);
+            let registration = state.quorum.controller().latest().broker(node(index.into()));
+            if state.left.unregistrations > 0 && registration.is_some() {
+                all.push(Action::Unregister { broker: index });
+            }
             if !broker.is_up() {
                 self.list_actions_while_down(state, index, all);
                 continue;
@@ -42,6 +46,7 @@ impl ClusterModel {
             Action::ExpireSession { broker }
             | Action::Stop { broker }
             | Action::Kill { broker }
+            | Action::Unregister { broker }
             | Action::Restart { broker } => self.faulty.contains(&broker),
             _ => true,
         }
@@ -67,6 +72,10 @@ impl ClusterModel {
         }
         if state.left.configs > 0 {
             all.push(Action::Configure);
+        }
+        let latest = partition(quorum.controller().latest());
+        if state.left.elections > 0 && latest.leader != latest.replicas.first().copied() {
+            all.push(Action::ElectPreferred);
         }
         if state.late_copy.is_some() {
             all.push(Action::DecideLate);

@@ -1,6 +1,7 @@
 //! The initial state, and the effects of each action.
 
 use crate::shared::Shared;
+use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION};
 use kraft_model::metadata::{
     Controller, ControllerDefaults, Event, Image, NewTopic, Notice, Request,
 };
@@ -38,6 +39,7 @@ impl ClusterModel {
                 pending: Vec::new(),
                 published: vec![empty.clone()],
                 at_failover: AtFailOver::default(),
+                has_session_timer: [false; BROKERS],
             },
             brokers: std::array::from_fn(|index| Shared::new(Broker::new(index, empty.clone()))),
             alters: Default::default(),
@@ -49,14 +51,7 @@ impl ClusterModel {
         self.control(&mut state, Event::Lead { epoch: Epoch(1), next: START });
         (0..BROKERS).for_each(|index| self.start(&mut state, index));
         self.run_until_idle(&mut state);
-        let topic = NewTopic {
-            name: TOPIC.to_owned(),
-            partitions: None,
-            replication_factor: None,
-            assignments: vec![self.replicas.iter().map(|&id| NodeId(id)).collect()],
-            configs: Vec::new(),
-        };
-        let request = Request::CreateTopics { topics: vec![topic], validate_only: false };
+        let request = Request::CreateTopics { topics: self.topics(), validate_only: false };
         self.request(&mut state, Receiver::Active, OPERATOR, request);
         match self.is_fresh {
             true => self.run_immediate_steps(&mut state),
@@ -65,6 +60,20 @@ impl ClusterModel {
         assert_eq!(state.quorum.newest().format_level(), self.level);
         state.left = self.left;
         state
+    }
+
+    /// The neighbour has no records. It only tempts the controller to apply its settings to the other topic.
+    fn topics(&self) -> Vec<NewTopic> {
+        let topic = |name: &str, configs: &[(&str, &str)]| NewTopic {
+            name: name.to_owned(),
+            partitions: None,
+            replication_factor: None,
+            assignments: vec![self.replicas.iter().map(|&id| NodeId(id)).collect()],
+            configs: configs.iter().map(|&(key, value)| (key.into(), value.into())).collect(),
+        };
+        let laxer = [(MIN_INSYNC_REPLICAS, "1"), (UNCLEAN_LEADER_ELECTION, "true")];
+        let neighbour = self.has_neighbour.then(|| topic("neighbour", &laxer));
+        [topic(TOPIC, &[])].into_iter().chain(neighbour).collect()
     }
 
     /// Delivers and replays everything until nothing is left to do.
@@ -124,6 +133,8 @@ impl ClusterModel {
             Action::LearnOfFailOver => self.learn_of_failover(state),
             Action::Reassign => self.reassign(state),
             Action::Configure => self.configure(state),
+            Action::ElectPreferred => self.elect_preferred(state),
+            Action::Unregister { broker } => self.unregister(state, at(broker)),
             Action::Stop { broker } => self.leave(state, at(broker)),
             Action::Kill { broker } => self.kill(state, at(broker)),
             Action::Crash { broker, kept } => self.crash(state, at(broker), kept),

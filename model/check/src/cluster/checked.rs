@@ -24,6 +24,13 @@ impl Checked for ClusterModel {
             some => format!(", faults of the brokers {some:?}"),
         };
         let kept = if self.loses_tails { "" } else { ", no lost tails" };
+        let operator = [
+            (self.left.elections, "preferred elections"),
+            (self.left.unregistrations, "unregistered brokers"),
+            (u8::from(self.has_neighbour), "topics with laxer settings"),
+        ];
+        let operator = operator.iter().filter(|(count, _)| *count > 0);
+        let operator = String::from_iter(operator.map(|(count, what)| format!(", {count} {what}")));
         let given = match self.opening.len() {
             0 => String::new(),
             count => format!(", the first {count} steps are given"),
@@ -34,7 +41,7 @@ impl Checked for ClusterModel {
              out, {silences} silent followers, {clean_stops} clean stops, {kills} kills, \
              {lossy_stops} power failures, {reassignments} reassignments, {configs} changes of \
              min.insync.replicas, {repeats} repeated requests, {resends} resends\
-             {faulty}{kept}{lost}{fresh}{level}{given}"
+             {operator}{faulty}{kept}{lost}{fresh}{level}{given}"
         )
     }
 
@@ -58,7 +65,9 @@ impl Checked for ClusterModel {
         let replicas =
             self.targets.iter().flatten().fold(self.replicas.len(), |it, to| it.min(to.len()));
         let copies = replicas.min(self.min_isr as usize);
-        if usize::from(self.left.lossy_stops) < copies {
+        if usize::from(self.left.lossy_stops + self.left.unregistrations) < copies
+            && !self.has_neighbour
+        {
             StepCheck::Strict
         } else {
             StepCheck::MayDepart

@@ -7,7 +7,8 @@ use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 use super::state::Budget;
 use super::{
     ACKNOWLEDGED, Action, DEPOSED, ELR_KEPT, FAILOVER_COMMITS, ISR_REGROWN, LATER_LEADER,
-    LONGEST_LOG, MOVED, REPEATED, Receiver, SENT_AGAIN, STALE_BROKER, STALE_LEADER, Witness,
+    LONGEST_LOG, MOVED, PREFERRED_AGAIN, REPEATED, Receiver, SENT_AGAIN, STALE_BROKER,
+    STALE_LEADER, UNREGISTERED_LEADER, Witness,
 };
 
 /// One configuration of the model.
@@ -38,6 +39,8 @@ pub struct ClusterModel {
     pub is_idempotent: bool,
     /// Whether the response to a fetch can be lost.
     pub loses_responses: bool,
+    /// Whether another topic on the same brokers has `min.insync.replicas=1` and unclean elections.
+    pub has_neighbour: bool,
     /// The only invariant to check. `None` checks all.
     pub only: Option<&'static str>,
     pub left: Budget,
@@ -67,6 +70,8 @@ pub(super) const ONE_RECORD: Budget = Budget {
     reassignments: 0,
     configs: 0,
     repeats: 0,
+    elections: 0,
+    unregistrations: 0,
 };
 
 pub(super) const NO_FAULTS: ClusterModel = ClusterModel {
@@ -84,6 +89,7 @@ pub(super) const NO_FAULTS: ClusterModel = ClusterModel {
     deposed_is_unaware: false,
     is_idempotent: false,
     loses_responses: false,
+    has_neighbour: false,
     only: None,
     left: ONE_RECORD,
     opening: &[],
@@ -218,6 +224,38 @@ const OUTAGE: ClusterModel = ClusterModel {
     ..NO_FAULTS
 };
 
+/// A leader is fenced, and gets its leadership back while its successor may still take records.
+const PREFERRED: ClusterModel = ClusterModel {
+    name: "cluster-preferred",
+    replicas: &[0, 1],
+    faulty: &[0],
+    min_isr: 1,
+    left: Budget { appends: 2, fences: 1, elections: 1, ..ONE_RECORD },
+    witnesses: &[PREFERRED_AGAIN],
+    ..NO_FAULTS
+};
+
+/// An operator unregisters a broker, which may still lead, while another one is fenced.
+const UNREGISTERED: ClusterModel = ClusterModel {
+    name: "cluster-unregistered",
+    replicas: &[0, 1],
+    faulty: &[0, 1],
+    left: Budget { fences: 1, unregistrations: 1, ..ONE_RECORD },
+    witnesses: &[UNREGISTERED_LEADER, LATER_LEADER],
+    ..NO_FAULTS
+};
+
+/// A broker is fenced and one loses power, beside a topic for which the controller may elect any replica.
+const NEIGHBOUR: ClusterModel = ClusterModel {
+    name: "cluster-neighbour",
+    replicas: &[0, 1],
+    faulty: &[0, 1],
+    has_neighbour: true,
+    left: Budget { fences: 1, lossy_stops: 1, ..ONE_RECORD },
+    witnesses: &[ELR_KEPT, LATER_LEADER],
+    ..NO_FAULTS
+};
+
 /// The configurations that must hold, the quick ones first.
 pub(super) fn configurations() -> Vec<Configuration> {
     vec![
@@ -233,6 +271,9 @@ pub(super) fn configurations() -> Vec<Configuration> {
         configuration!(FAILOVERS, Tier::Quick),
         configuration!(CRASHES, Tier::Quick),
         configuration!(FRESH, Tier::Quick),
+        configuration!(PREFERRED, Tier::Quick),
+        configuration!(UNREGISTERED, Tier::Quick),
+        configuration!(NEIGHBOUR, Tier::Quick),
         configuration!(OUTAGE, Tier::Full),
         configuration!(FAILOVER, Tier::Full),
         configuration!(RESTARTS, Tier::Deep),
@@ -305,6 +346,15 @@ const ALONE: ClusterModel = ClusterModel {
 const BACK_FROM_THE_ELR: ClusterModel =
     ClusterModel { left: Budget { clean_stops: 1, fences: 1, ..ONE_RECORD }, ..TWO_REPLICAS };
 
+/// A broker loses power, and the controller fails over.
+pub(super) const SILENT_DEATH: ClusterModel =
+    small(Budget { lossy_stops: 1, failovers: 1, ..NO_RECORD });
+
+/// Only what clients see counts, although the metadata is often invalid before.
+pub(super) const fn for_clients(model: ClusterModel) -> ClusterModel {
+    ClusterModel { only: Some(ACKNOWLEDGED), ..model }
+}
+
 /// Known bugs that have an effect only where controllers, metadata and replicas meet, each with a
 /// configuration that shows it.
 pub(super) fn mutations() -> Vec<Mutation> {
@@ -340,6 +390,10 @@ pub(super) fn mutations() -> Vec<Mutation> {
                 ..small(Budget { fences: 1, repeats: 1, ..ONE_SILENT })
             }
         ),
+        mutation!(PreferredFromAnywhere, for_clients(PREFERRED)),
+        mutation!(UnregisterKeepsIsr, UNREGISTERED),
+        mutation!(SettingsOfFirstTopic, for_clients(NEIGHBOUR)),
+        mutation!(NoSessionAfterFailover, SILENT_DEATH),
         mutation!(AppendUnderMinIsr, Survives, small(Budget { fences: 1, ..ONE_SILENT })),
         mutation!(UnfenceAtOnce, Survives, BACK_FROM_THE_ELR),
     ]

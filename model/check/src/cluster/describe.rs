@@ -10,7 +10,7 @@ use crate::scene::{Node, Scene, lacking};
 
 use super::action::Receiver;
 use super::config::{ClusterModel, MinIsr};
-use super::elr::LEADS;
+use super::elr::{LEADS, REPLACED};
 use super::state::{AlterMessage, BROKERS, Broker, LifecycleRequest, State, node, partition};
 use super::{Action, COUNTED, DECIDED, METADATA, NO_VIOLATION, PREVIOUS_EPOCH};
 
@@ -89,6 +89,8 @@ fn sentence(model: &ClusterModel, state: &State, action: Action) -> String {
                 None => "an operator cancels the reassignment".to_owned(),
             }
         }
+        Action::ElectPreferred => "an operator asks for a preferred election".to_owned(),
+        Action::Unregister { broker } => format!("an operator unregisters broker {broker}"),
         Action::Stop { broker } => format!("an operator stops broker {broker}"),
         Action::Kill { broker } => format!("the process of broker {broker} is killed"),
         Action::Crash { broker, kept } => {
@@ -217,6 +219,9 @@ pub(super) fn rule(property: &str) -> &'static str {
         DECIDED => {
             "L3, K1: a leader accepts only the response to its own proposal, and only when the \
              decision is committed; otherwise it could wait for ever"
+        }
+        REPLACED => {
+            "K3, B3: each controller runs a session for each unfenced broker, also after a failover"
         }
         LEADS => "P5, P6, D2: the ELR, the last known leader or the longest log gives a leader",
         PREVIOUS_EPOCH => {

@@ -8,14 +8,28 @@ use kraft_model::metadata::Brokers;
 use super::action::Action::{
     self, Append, Configure, ExpireSession, Fetch, Kill, PeerGone, Reassign, Replay,
 };
-use super::config::{ClusterModel, MinIsr, NO_FAULTS, ONE_RECORD};
+use super::config::{ClusterModel, MinIsr, NO_FAULTS, ONE_RECORD, for_clients};
 use super::process::next_image;
-use super::state::{BROKERS, Budget, State, Stop, node};
-use super::{ACKNOWLEDGED, ELR_KEPT, Witness};
+use super::state::{BROKERS, Budget, State, Stop, node, partition};
+use super::{ELR_KEPT, Witness};
 use crate::{Configuration, Mutation, Tier, configuration, mutation};
 
 pub(super) const LEADS: &str =
     "a partition without a leader waits only for a broker that may have all acknowledged records";
+
+pub(super) const REPLACED: &str = "a dead leader is replaced when the controller's timers expire";
+
+/// A host that loses power closes no connection, so only its session tells the controller.
+pub(super) fn dead_leader_is_replaced(model: &ClusterModel, state: &State) -> bool {
+    let dead_leader = |state: &State| {
+        let leader = partition(state.quorum.controller().latest()).leader;
+        leader.map(|id| id.0 as usize).filter(|&index| !state.brokers[index].is_up())
+    };
+    let Some(dead) = dead_leader(state) else { return true };
+    let mut state = state.clone();
+    model.run_session_timer(&mut state, dead);
+    dead_leader(&state) != Some(dead)
+}
 
 /// Judges the states in which only the reports about the logs are still to come.
 pub(super) fn waits_with_reason(model: &ClusterModel, state: &State) -> bool {
@@ -163,11 +177,6 @@ pub(super) const CANCELLED: ClusterModel = ClusterModel {
     witnesses: &[WITHOUT_MEMBER, OUTLASTS_LEADER],
     ..MOVED
 };
-
-/// Only what clients see counts, although the metadata is often invalid before.
-const fn for_clients(model: ClusterModel) -> ClusterModel {
-    ClusterModel { only: Some(ACKNOWLEDGED), ..model }
-}
 
 pub(super) fn configurations() -> Vec<Configuration> {
     vec![

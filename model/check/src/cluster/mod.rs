@@ -101,6 +101,7 @@ fn properties(model: &ClusterModel) -> Vec<Property<ClusterModel>> {
         }),
         Property::always(AGREE, |_, state: &State| logs_agree(&state.brokers)),
         Property::always(elr::LEADS, elr::waits_with_reason),
+        Property::always(elr::REPLACED, elr::dead_leader_is_replaced),
         Property::always(METADATA, |_, state: &State| state.history.metadata.is_none()),
         Property::always(COUNTED, |_, state: &State| isr_is_counted(state)),
         Property::always(DECIDED, |_, state: &State| decisions_are_committed(state)),
@@ -245,6 +246,20 @@ pub(super) const STALE_BROKER: Witness =
             }
             _ => false,
         })
+    });
+
+pub(super) const PREFERRED_AGAIN: Witness =
+    ("the preferred replica leads again, with an acknowledged record", |_, state| {
+        let partition = state.partition();
+        partition.leader == partition.replicas.first().copied()
+            && state.left.elections == 0
+            && state.history.observed.has_record_of_later_leader()
+    });
+
+pub(super) const UNREGISTERED_LEADER: Witness =
+    ("an unregistered broker still acts as the leader", |_, state| {
+        let is_registered = |index| state.quorum.newest().broker(node(index)).is_some();
+        (0..BROKERS).any(|index| state.brokers[index].leads() && !is_registered(index))
     });
 
 pub(super) const ELR_KEPT: Witness =

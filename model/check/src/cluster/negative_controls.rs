@@ -1,7 +1,7 @@
 //! Tests that each invariant of the cluster model can fail: see [`crate::negative_control`].
 
-use super::config::{NO_RECORD, ONE_RECORD, ONE_SILENT, small};
-use super::elr::{LAST, LEADS};
+use super::config::{NO_RECORD, ONE_RECORD, ONE_SILENT, SILENT_DEATH, small};
+use super::elr::{LAST, LEADS, REPLACED};
 use super::state::{Budget, State};
 use super::{
     ACKNOWLEDGED, AGREE, COMPLETE, COUNTED, ClusterModel, DECIDED, HIGH_WATERMARK, METADATA,
@@ -44,6 +44,8 @@ negative_controls! {
     a_replaced_record_that_was_read_is_detected: SAME => in_model(ignores_divergence()),
     logs_that_differ_below_the_high_watermark_are_detected: AGREE => in_model(ignores_divergence()),
     a_partition_that_waits_in_vain_is_detected: LEADS => by_bug(Bug::ForgetLastLeader, LAST),
+    a_dead_leader_that_stays_is_detected:
+        REPLACED => by_bug(Bug::NoSessionAfterFailover, SILENT_DEATH),
     invalid_metadata_is_detected:
         METADATA => by_bug(Bug::RestartKeepsIsr, small(Budget { kills: 1, ..NO_RECORD })),
     an_isr_member_that_its_leader_ignores_is_detected: COUNTED =>

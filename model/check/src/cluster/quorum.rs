@@ -9,15 +9,16 @@ use crate::shared::Shared;
 use kraft_model::invariant::metadata::{violated, violated_between};
 use kraft_model::metadata::config::MIN_INSYNC_REPLICAS;
 use kraft_model::metadata::{
-    AlterPartition, ConfigChange, ConfigOp, Controller, Effect, Effects, Event, Notice,
-    ReassignPartition, Request, RequestId, ResourceKind, Response, Timer,
+    AlterPartition, ConfigChange, ConfigOp, Controller, Effect, Effects, ElectLeaders,
+    ElectionType, Event, Notice, ReassignPartition, Request, RequestId, ResourceKind, Response,
+    Timer,
 };
 use kraft_model::{Epoch, NodeId, Offset};
 
 use super::action::Receiver;
 use super::config::{ClusterModel, MinIsr};
 use super::state::{
-    AtFailOver, Batch, ID, LifecycleRequest, Published, State, TOPIC, node, partition,
+    AtFailOver, BROKERS, Batch, ID, LifecycleRequest, Published, State, TOPIC, node, partition,
 };
 
 /// Caches the published image after a commit, and the invariant that it violates.
@@ -76,6 +77,7 @@ impl ClusterModel {
                 Rc::new(fx)
             })
         });
+        let is_active = index == usize::from(state.quorum.active);
         for effect in fx.iter() {
             match effect {
                 Effect::Append { base, records } => {
@@ -84,6 +86,12 @@ impl ClusterModel {
                 }
                 Effect::Reply { id, response } => self.answer(state, *id, response.clone()),
                 Effect::Violation(invariant) => state.history.violation = Some(invariant),
+                Effect::SetTimer(Timer::Session(broker)) if is_active => {
+                    state.quorum.has_session_timer[broker.0 as usize] = true;
+                }
+                Effect::CancelTimer(Timer::Session(broker)) if is_active => {
+                    state.quorum.has_session_timer[broker.0 as usize] = false;
+                }
                 Effect::SetTimer(_) | Effect::CancelTimer(_) | Effect::Service(_) => {}
             }
         }
@@ -128,6 +136,7 @@ impl ClusterModel {
         let old = usize::from(state.quorum.active);
         state.quorum.active = 1 - state.quorum.active;
         state.quorum.deposed_is_unaware = deposed_is_unaware;
+        state.quorum.has_session_timer = [false; BROKERS];
         if !deposed_is_unaware {
             self.step_controller(state, old, Event::LostLeadership);
         }
@@ -162,7 +171,25 @@ impl ClusterModel {
     /// A broker's session expires.
     pub(super) fn expire_session(&self, state: &mut State, broker: usize) {
         state.left.fences -= 1;
-        self.control(state, Event::Timeout(Timer::Session(node(broker))));
+        self.run_session_timer(state, broker);
+    }
+
+    pub(super) fn run_session_timer(&self, state: &mut State, broker: usize) {
+        if std::mem::take(&mut state.quorum.has_session_timer[broker]) {
+            self.control(state, Event::Timeout(Timer::Session(node(broker))));
+        }
+    }
+
+    pub(super) fn elect_preferred(&self, state: &mut State) {
+        state.left.elections -= 1;
+        let election = ElectLeaders { kind: ElectionType::Preferred, partitions: None };
+        self.request(state, Receiver::Active, OPERATOR, Request::ElectLeaders(election));
+    }
+
+    pub(super) fn unregister(&self, state: &mut State, broker: usize) {
+        state.left.unregistrations -= 1;
+        let request = Request::UnregisterBroker { broker: node(broker) };
+        self.request(state, Receiver::Active, OPERATOR, request);
     }
 
     /// The process of a broker is certainly dead.

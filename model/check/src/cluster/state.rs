@@ -50,6 +50,8 @@ pub struct Quorum {
     /// The committed images that some broker has not replayed yet. The last one is the latest.
     pub published: Vec<Shared<Published>>,
     pub at_failover: AtFailOver,
+    /// Whether the active controller has set the timer of each broker's session. Only then can it expire.
+    pub has_session_timer: [bool; BROKERS],
 }
 
 /// A batch of metadata records.
@@ -220,6 +222,9 @@ pub struct Budget {
     pub configs: u8,
     /// AlterPartition requests that are sent again while the first copy can still arrive.
     pub repeats: u8,
+    /// Preferred elections.
+    pub elections: u8,
+    pub unregistrations: u8,
 }
 
 pub(super) fn node(index: usize) -> NodeId {

@@ -255,12 +255,8 @@ pub(super) const WIPED: Bounds = Bounds { name: "quorum-wiped", wipes: 1, ..NO_F
 pub(super) const DAMAGED: Bounds = Bounds { name: "quorum-damaged", damages: 1, ..NO_FAULTS };
 
 /// Five voters, of which two may lack a committed record, and two may elect each other.
-const FIVE_VOTERS: Bounds = Bounds {
-    name: "quorum-five-voters",
-    records: 0,
-    timeouts: 2,
-    ..NO_FAULTS
-};
+const FIVE_VOTERS: Bounds =
+    Bounds { name: "quorum-five-voters", records: 0, timeouts: 2, ..NO_FAULTS };
 
 /// A node from outside the cluster sends any messages, and they have no effect.
 pub(super) const STRANGERS: Bounds =

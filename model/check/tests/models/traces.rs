@@ -12,7 +12,8 @@ use kraft_model::trace::{
     ReplayedEntry, RunError, StepRecorder, Track, WithLog,
 };
 use kraft_model::{
-    BrokerEpoch, Bug, LeaderEpoch, NodeId, Offset, PartitionEpoch, Shipped, TopicPartition, replica,
+    BrokerEpoch, Bug, LeaderEpoch, NodeId, Offset, PartitionEpoch, Rules, Shipped, TopicPartition,
+    replica,
 };
 
 fn header(file: u32, entries_before: u64) -> Header {
@@ -30,17 +31,23 @@ fn header(file: u32, entries_before: u64) -> Header {
 }
 
 /// A replica that is recorded while it handles events.
-struct Scene {
+struct Scene<R = Shipped> {
     recording: Recording,
     file: Vec<u8>,
     track: Track,
-    replica: Replica<Shipped>,
+    replica: Replica<R>,
     log: SmallLog,
     at: u64,
 }
 
 impl Scene {
     fn new() -> Scene {
+        Scene::with_rules(Shipped)
+    }
+}
+
+impl<R: Rules> Scene<R> {
+    fn with_rules(rules: R) -> Scene<R> {
         let mut file = Vec::new();
         trace::begin_file(&mut file, &header(0, 0)).expect("a header");
         let (id, me, log) = (TopicPartition::default(), NodeId(0), SmallLog::default());
@@ -55,7 +62,7 @@ impl Scene {
             ending: Vec::new(),
         };
         let track = recording.begin(1_001, &log, start).expect("a start");
-        let replica = Replica::new(Shipped, id, me, Offset::ZERO, Producers::default());
+        let replica = Replica::new(rules, id, me, Offset::ZERO, Producers::default());
         Scene { recording, file, track, replica, log, at: 1_001 }
     }
 
@@ -67,13 +74,18 @@ impl Scene {
     }
 
     fn view(&mut self, leader: i32, epoch: i32) {
+        self.view_with_isr(leader, epoch, 3);
+    }
+
+    /// The ISR has the first brokers.
+    fn view_with_isr(&mut self, leader: i32, epoch: i32, members: i32) {
         let nodes: Nodes = (0..3).map(NodeId).collect();
         let partition = Partition {
             replicas: nodes,
-            isr: nodes,
+            isr: (0..members).map(NodeId).collect(),
             leader: Some(NodeId(leader)),
             leader_epoch: LeaderEpoch(epoch),
-            partition_epoch: PartitionEpoch(epoch),
+            partition_epoch: PartitionEpoch(epoch + 3 - members),
             ..Partition::default()
         };
         let brokers: InlineVec<_, _> =
@@ -171,6 +183,18 @@ fn a_missing_rule_is_detected_at_the_step_that_needs_it() {
     assert_eq!(detected, Some((5, DivergenceKind::Effects)));
     // This recording never reaches the rule.
     assert_eq!(first_divergence(without(Bug::FencedJoinsIsr)), None);
+}
+
+#[test]
+fn a_recorded_step_that_the_proof_does_not_allow_is_detected() {
+    let rules = Mutated(Some(Bug::HwUnderMinIsr));
+    let mut scene = Scene::with_rules(rules);
+    scene.view(0, 1);
+    scene.append(1, None);
+    scene.view_with_isr(0, 1, 1);
+    let recorded = Recorded::new(vec![scene.recorded()]).expect("a recording");
+    let broken = DivergenceKind::Proof("a leader commits only with min.insync.replicas in the isr");
+    assert_eq!(first_divergence(Replay::with_rules(recorded, rules)), Some((4, broken)));
 }
 
 #[test]

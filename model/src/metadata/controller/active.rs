@@ -49,7 +49,9 @@ impl Active {
         };
         let sessions: BTreeMap<_, _> =
             unfenced.map(|it| (it.id, session(it.in_controlled_shutdown))).collect_by_insert();
-        sessions.keys().for_each(|&broker| step.set_timer(Timer::Session(broker)));
+        if !step.rules().injects(Bug::NoSessionAfterFailover) {
+            sessions.keys().for_each(|&broker| step.set_timer(Timer::Session(broker)));
+        }
         if defaults.auto_leader_rebalance {
             step.set_timer(Timer::Balance);
         }

@@ -33,6 +33,9 @@ impl<R: Rules> DecisionContext<R> {
             min_isr: self.defaults.min_insync_replicas,
             unclean: self.defaults.unclean_leader_election,
         };
+        let is_confused = self.rules.injects(Bug::SettingsOfFirstTopic);
+        let first = || image.topics.values().next().map_or(topic, |first| &**first);
+        let topic = if is_confused { first() } else { topic };
         let policy = image.policy(&topic.name, default);
         let first = topic.partitions.get(&0).map_or(1, |it| it.replicas.len() as i32);
         if !self.rules.injects(Bug::TwoMinIsrs) {

@@ -27,7 +27,11 @@ impl<B> Step<'_, B> {
         );
         require(
             "an epoch is stored before a message tells of it",
-            self.stores_before_telling(after.epoch != before.epoch, |stored| stored.epoch == after.epoch, |message| message.epoch() == after.epoch),
+            self.stores_before_telling(
+                after.epoch != before.epoch,
+                |stored| stored.epoch == after.epoch,
+                |message| message.epoch() == after.epoch,
+            ),
         );
     }
 

@@ -54,9 +54,16 @@ impl<B> Step<'_, B> {
         let end = after.high_watermark;
         assume("a node moves its high watermark by itself only as the leader", self.leads());
         require("a leader's high watermark only rises", end > before.high_watermark);
-        require("a leader commits only up to a record of its epoch", after.has_own_record_before(end));
+        require(
+            "a leader commits only up to a record of its epoch",
+            after.has_own_record_before(end),
+        );
         let has_flushed = |voter| {
-            if names(voter, after.me) { after.flushed >= end } else { self.position_of(voter) >= end }
+            if names(voter, after.me) {
+                after.flushed >= end
+            } else {
+                self.position_of(voter) >= end
+            }
         };
         // A fetch can commit records, and then let the leader add its sender.
         let is_before_change = end <= before.end.offset && is_majority(&before.voters, has_flushed);
@@ -120,7 +127,10 @@ impl<B> Step<'_, B> {
                 );
             }
             if let FetchOutcome::Diverging(named) = response.outcome {
-                require("a leader reports a divergence only for a log that does not agree", !agrees);
+                require(
+                    "a leader reports a divergence only for a log that does not agree",
+                    !agrees,
+                );
                 require(
                     "a divergence is not before the end of the fetcher's last epoch",
                     named.epoch >= end_of_epoch.epoch && named.end >= end_of_epoch.end,

@@ -78,6 +78,7 @@ struct State {
     /// Returns the bytes that the clients of each broker have reserved.
     memory: BTreeMap<NodeId, Box<dyn Fn() -> usize>>,
     broken: Option<Violation>,
+    unproved: Option<String>,
     /// The highest level of a committed record.
     used_level: Option<FormatLevel>,
     steps: u64,
@@ -99,6 +100,11 @@ impl Judge {
     pub(crate) fn broken(&self) -> Option<String> {
         self.judge(|state| state.leadership.find_lonely_leader(self.resign_timeout));
         self.state.borrow().broken.as_ref().map(ToString::to_string)
+    }
+
+    /// The first step that was no step of its proof. The run goes on, because it may show the harm.
+    pub(crate) fn unproved(&self) -> Option<String> {
+        self.state.borrow().unproved.clone()
     }
 
     /// The steps of all state machines.
@@ -362,10 +368,11 @@ impl Judge {
     fn judge(&self, judge: impl FnOnce(&mut State) -> Verdict) {
         let state = &mut *self.state.borrow_mut();
         // The simulated faults are more than the theorems allow, so a step may leave the proofs on purpose.
-        let condition = Findings::take().broken;
-        let refines =
-            ensure(condition.is_none(), REFINES, || condition.unwrap_or_default().to_owned());
-        if let Err(broken) = refines.and_then(|()| judge(state)) {
+        if let Some(condition) = Findings::take().broken {
+            let at = crate::clock::elapsed();
+            state.unproved.get_or_insert_with(|| format!("{REFINES}: {condition}, at {at:?}"));
+        }
+        if let Err(broken) = judge(state) {
             state.broken.get_or_insert(broken);
         }
     }

@@ -99,7 +99,7 @@ fn records_that_a_start_has_flushed_survive_a_power_failure() {
     witness.create(T);
     witness.append(T, 0, 10);
     let disk = Disk::insert(witness.history.disk.state());
-    let process = Process::start_with(LogConfig { sync_on_open: true, ..CONFIG }).unwrap();
+    let process = Process::start_with(LogConfig { flushes_before_ack: true, ..CONFIG }).unwrap();
     assert_eq!(process.logs[&T].log.flushed().0, 1);
     Disk::insert(Crash::PowerFailure(0).apply(&disk.state()));
     assert_eq!(Process::start().unwrap().logs.get(&T).map(|found| found.log.end().0), Some(1));

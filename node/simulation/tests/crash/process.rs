@@ -31,7 +31,7 @@ pub const CONFIG: LogConfig = LogConfig {
     retention_ms: -1,
     retention_bytes: -1,
     timestamp_after_max_ms: i64::MAX,
-    sync_on_open: false,
+    flushes_before_ack: false,
 };
 
 /// Files are opened again and again.

@@ -79,9 +79,9 @@ pub struct LogConfig {
     pub retention_bytes: i64,
     /// `message.timestamp.after.max.ms`: how far a record's timestamp may be in the future.
     pub timestamp_after_max_ms: i64,
-    /// Flush the log when it is opened, so that [`kraft_model::log::Log::flushed`] is its end.
-    /// Needed if acknowledgements depend on flushed records.
-    pub sync_on_open: bool,
+    /// Acknowledgements must outlast a power failure. The log is then flushed when it is opened, so that
+    /// [`kraft_model::log::Log::flushed`] is its end, and a new start is synced at once.
+    pub flushes_before_ack: bool,
 }
 
 impl Default for LogConfig {
@@ -94,7 +94,7 @@ impl Default for LogConfig {
             retention_ms: 7 * 24 * 3_600_000,
             retention_bytes: -1,
             timestamp_after_max_ms: 3_600_000,
-            sync_on_open: false,
+            flushes_before_ack: false,
         }
     }
 }

@@ -75,8 +75,16 @@ impl OffsetNote {
 impl SegmentedLog {
     pub(crate) fn note_start(&mut self, start: Option<Offset>) {
         // A full disk is a reason to delete records. The checkpoints still get the new start.
-        if self.change_note(START, self.noted_start, start) {
-            self.noted_start = start;
+        if !self.change_note(START, self.noted_start, start) {
+            return;
+        }
+        self.noted_start = start;
+        // D6: this replica stays eligible after a power failure, and its deletion may be confirmed before the next flush.
+        if self.config.flushes_before_ack
+            && start.is_some()
+            && let Err(source) = self.home.place.sync()
+        {
+            self.fail(StorageError::Io { operation: "sync", path: self.dir(), source });
         }
     }
 

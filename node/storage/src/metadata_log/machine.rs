@@ -53,6 +53,10 @@ impl Log for MetadataLog {
         self.remember(batch);
     }
 
+    fn has_failed(&self) -> bool {
+        self.log.failure().is_some()
+    }
+
     fn truncate(&mut self, to: Offset) {
         // The batch that contains `to` is removed whole, but the log still ends in this segment.
         self.lower_recovery_point(self.log.segment_base(to));
@@ -84,10 +88,6 @@ impl RecordedLog for MetadataLog {
 
     fn latest_snapshot(&self) -> Option<SnapshotId> {
         self.latest
-    }
-
-    fn has_failed(&self) -> bool {
-        self.log.failure().is_some()
     }
 }
 

@@ -117,7 +117,7 @@ impl MetadataLog {
             ..OpenState::default()
         };
         // Age does not matter: segments end by size only, and are deleted after snapshots.
-        let config = LogConfig { sync_on_open: true, segment_ms: i64::MAX, ..config };
+        let config = LogConfig { flushes_before_ack: true, segment_ms: i64::MAX, ..config };
         let (log, recovery) = SegmentedLog::open(dir, config, OpenFiles::new(OPEN_FILES), state)?;
         let damaged = remembered_damage(dir, &recovery)?;
         let mut opened = MetadataLog {

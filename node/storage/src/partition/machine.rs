@@ -38,6 +38,10 @@ impl Log for PartitionLog {
         self.log.append(&batch);
     }
 
+    fn has_failed(&self) -> bool {
+        self.log.failure().is_some()
+    }
+
     fn truncate(&mut self, to: Offset) {
         if to < self.log.end() {
             // The batch is removed whole, so the log may end below `to`, but in the same segment.
@@ -72,10 +76,6 @@ impl RecordedLog for PartitionLog {
 
     fn latest_snapshot(&self) -> Option<SnapshotId> {
         None
-    }
-
-    fn has_failed(&self) -> bool {
-        self.log.failure().is_some()
     }
 }
 

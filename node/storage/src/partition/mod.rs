@@ -125,7 +125,7 @@ impl PartitionLog {
         }
         // An earlier process may have been killed before it synced the file.
         let mut log = PartitionLog::of(log, topic);
-        if config.sync_on_open && !state.clean || recovery.damage.is_some() {
+        if config.flushes_before_ack && !state.clean || recovery.damage.is_some() {
             // Recovery has flushed the segments, but without this file their topic would be unknown.
             let flushed = log.flush_job().run()?;
             log.flushed_up_to(flushed);

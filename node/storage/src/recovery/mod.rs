@@ -101,7 +101,7 @@ impl SegmentedLog {
         log.flushed = log.flushed.max(log.start);
         // A killed process may not have synced the names of its segments, and the next flush counts for them.
         log.names_changed |= !is_whole;
-        if log.config.sync_on_open || recovery.damage.is_some() {
+        if log.config.flushes_before_ack || recovery.damage.is_some() {
             log.names_changed = true;
             let flushed = log.flush_job().run()?;
             log.flushed_up_to(flushed);

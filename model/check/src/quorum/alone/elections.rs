@@ -2,7 +2,7 @@
 
 use kraft_model::log::Log;
 use kraft_model::raft::{
-    RaftLog,    Effect, ElectionDelay, Gate, Message, StoredState, Timer, Vote, VoteResponse,
+    Effect, ElectionDelay, Gate, Message, RaftLog, StoredState, Timer, Vote, VoteResponse,
 };
 use kraft_model::{ErrorCode, NodeId};
 

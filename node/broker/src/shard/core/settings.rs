@@ -72,7 +72,7 @@ impl Settings {
                     "message.timestamp.after.max.ms",
                     standard.timestamp_after_max_ms,
                 ),
-                sync_on_open: flush == FlushPolicy::BeforeAck,
+                flushes_before_ack: flush == FlushPolicy::BeforeAck,
             },
             max_message_bytes: number("max.message.bytes", 1_048_588).max(0) as usize,
             log_append_time: text("message.timestamp.type") == "LogAppendTime",

@@ -1,0 +1,145 @@
+//! What kraft guarantees, and what each guarantee rests on. `kraft check` ends with this list, and a test compares it with
+//! docs/guarantees.md.
+
+/// One promise to kraft's users.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Guarantee {
+    pub statement: &'static str,
+    pub basis: Basis,
+    pub assumptions: &'static str,
+    /// The function that makes the decision, and its file below `model/src`.
+    pub function: &'static str,
+    pub file: &'static str,
+    /// The families of models whose invariants say it.
+    pub families: &'static [&'static str],
+}
+
+/// How far a guarantee is shown.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Basis {
+    /// By a theorem in `model/proofs`. The models check the code's steps against it.
+    Proved,
+    /// In each state of the models. These are the largest bounds of the quick tier; no single model has all of them.
+    Bounded(&'static str),
+}
+
+impl Guarantee {
+    pub fn is_checked_by(&self, model: &str) -> bool {
+        model.split('-').next().is_some_and(|family| self.families.contains(&family))
+    }
+}
+
+pub const GUARANTEES: &[Guarantee] = &[
+    Guarantee {
+        statement: "The quorum has one leader in an epoch, and committed metadata is never lost.",
+        basis: Basis::Proved,
+        assumptions: "a controller keeps what it has flushed, or notices the loss; no node lies",
+        function: "advance_high_watermark",
+        file: "raft/leader.rs",
+        families: &["quorum"],
+    },
+    Guarantee {
+        statement: "A record acknowledged with acks=all is on every replica that can be elected.",
+        basis: Basis::Proved,
+        assumptions: "no unclean election; a broker notices that it has lost data",
+        function: "next_high_watermark",
+        file: "replica/leader.rs",
+        families: &["replica", "cluster"],
+    },
+    Guarantee {
+        statement: "A replica that can be elected remains.",
+        basis: Basis::Proved,
+        assumptions: "the same, and fewer than min.insync.replicas brokers lose data",
+        function: "update_elr",
+        file: "metadata/partition/change.rs",
+        families: &["controller", "cluster"],
+    },
+    Guarantee {
+        statement: "A damaged or rolled-back log does not replace the intact ones.",
+        basis: Basis::Bounded("3 brokers, 3 records, 1 damaged or lost log"),
+        assumptions: "a replica with the records returns before the leader commits others",
+        function: "on_objection",
+        file: "replica/recovery.rs",
+        families: &["damage"],
+    },
+    Guarantee {
+        statement: "An idempotent producer's records are stored once and in order.",
+        basis: Basis::Bounded("3 brokers and 2 records, or 1 broker and 7 batches"),
+        assumptions: "the producer repeats a batch before producer.id.expiration.ms have passed",
+        function: "check_sequence",
+        file: "replica/producer_checks.rs",
+        families: &["replica", "transactions"],
+    },
+    Guarantee {
+        statement: "A transaction has one outcome, and read_committed consumers see only committed ones.",
+        basis: Basis::Bounded("2 producers, 3 transactions, 2 failovers"),
+        assumptions: "in transaction version 1, no request arrives during the producer's next transaction",
+        function: "decide",
+        file: "transaction/end.rs",
+        families: &["transactions"],
+    },
+    Guarantee {
+        statement: "A partition has one reader in a consumer group, and the group keeps its committed offsets.",
+        basis: Basis::Bounded("3 members, 3 partitions, 1 failover"),
+        assumptions: "members follow the protocol; one that was removed no longer counts as a reader",
+        function: "reconcile",
+        file: "group/consumer/reconcile.rs",
+        families: &["group", "consumers", "migration"],
+    },
+    Guarantee {
+        statement: "A share group gives a record to one member at a time, and skips none.",
+        basis: Basis::Bounded("2 members, 5 offsets, 1 election"),
+        assumptions: "a record counts as finished at its delivery limit, or when retention deletes it",
+        function: "acquire",
+        file: "share/acquire.rs",
+        families: &["share"],
+    },
+    Guarantee {
+        statement: "Compaction keeps the newest value of each key.",
+        basis: Basis::Bounded("3 replicas, 7 batches, 1 lost log"),
+        assumptions: "a consumer reaches the end of the log within delete.retention.ms",
+        function: "fate",
+        file: "cleaner/passes.rs",
+        families: &["cleaner"],
+    },
+];
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+
+    fn read(path: &str) -> String {
+        std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).expect(path)
+    }
+
+    #[test]
+    fn each_guarantee_has_its_function_and_its_models() {
+        let models = crate::models();
+        for Guarantee { function, file, families, .. } in GUARANTEES {
+            let code = read(&format!("../src/{file}"));
+            let is_defined = |next| code.contains(&format!("fn {function}{next}"));
+            assert!(is_defined("(") || is_defined("<"), "{file} has no {function}");
+            for family in *families {
+                assert!(models.iter().any(|model| model.name.starts_with(family)), "{family}");
+            }
+        }
+    }
+
+    #[test]
+    fn the_manual_lists_the_same_guarantees() {
+        let page = read("../../docs/guarantees.md").replace(['`', '*'], "");
+        let rows = Vec::from_iter(page.lines().filter(|line| line.contains("../model/src/")));
+        assert_eq!(rows.len(), GUARANTEES.len());
+        for (row, it) in rows.iter().zip(GUARANTEES) {
+            let basis = match it.basis {
+                Basis::Proved => "proved",
+                Basis::Bounded(bounds) => bounds,
+            };
+            let Guarantee { statement, assumptions, function, file, .. } = it;
+            let code = format!("[{function}](../model/src/{file})");
+            assert_eq!(*row, format!("| {statement} | {basis} | {assumptions} | {code} |"));
+        }
+    }
+}
