@@ -250,6 +250,8 @@ bugs! {
     KeepProducerState = "keep-producer-state",
     /// I2: a duplicate is acknowledged only when the original is committed.
     DuplicateAboveHighWatermark = "duplicate-above-high-watermark",
+    /// I2: a transactional batch is a duplicate only of a batch in its open transaction.
+    DuplicateAcrossMarker = "duplicate-across-marker",
     /// Q2: a restarted candidate waits for the next epoch: votes that still arrive were given to
     /// the log that it had before.
     RestartAsCandidate = "restart-as-candidate",

@@ -55,6 +55,9 @@ kinds! {
     ReorderedRecords "reordered-records" Happened,
         "record" "written out of order by a retry",
         "set enable.idempotence=true";
+    ReusedSequence "reused-sequence" Happened,
+        "record" "sent with the sequence numbers of an aborted batch and not written, by a bug of librdkafka",
+        "call flush() before abort_transaction(), or replace the producer after an abort";
     SkippedByReset "skipped-by-reset" Happened,
         "record" "skipped when the group had no valid offset, and never delivered to it",
         "set auto.offset.reset=earliest, and keep records (retention.ms) for longer than the group can be behind";

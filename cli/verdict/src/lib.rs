@@ -15,6 +15,7 @@
 //! | module | finds |
 //! |---|---|
 //! | `log`, `retries` | records that are lost in a failover, or repeated or reordered by a retry |
+//! | `sequences` | records with the sequence numbers of an aborted batch |
 //! | `partition` | settings of producers and consumers that put records at risk |
 //! | `cursor`, `shares`, `owners` | records that a group skips or gets again, and wrong commits |
 //! | `groups`, `group`, `member` | members that are too slow, or end without leaving |
@@ -43,6 +44,7 @@ mod report;
 mod retries;
 mod room;
 mod schemas;
+mod sequences;
 mod shares;
 #[cfg(test)]
 mod tests;

@@ -16,12 +16,14 @@ use crate::log::{Leader, Log};
 use crate::ranges::Ranges;
 use crate::retries::Retries;
 use crate::room::Room;
+use crate::sequences::Sequences;
 use crate::shares::ShareCursor;
 
 #[derive(Default)]
 pub(crate) struct Partition {
     pub log: Log,
     pub retries: Retries,
+    pub sequences: Sequences,
     /// The writers and the readers are kept by client id.
     pub writers: BTreeMap<String, Writer>,
     pub readers: BTreeMap<String, Reader>,
@@ -131,6 +133,7 @@ impl Partition {
     pub(crate) fn judge(&self, place: &NamedPartition, groups: &Groups, findings: &mut Findings) {
         self.log.judge(place, findings);
         self.retries.judge(place, &self.log, findings);
+        self.sequences.judge(findings);
         for (group_id, cursor) in &self.shares {
             cursor.judge(place, group_id, findings);
         }

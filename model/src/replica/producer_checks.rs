@@ -1,4 +1,4 @@
-//! Whether the leader appends a producer's batch: I3 and I4, and T23 to T26 for transactions.
+//! Whether the leader appends a producer's batch: I2 to I4, and T23 to T26 for transactions.
 
 use crate::limits::MAX_OPEN_TRANSACTIONS;
 use crate::producer::{ProducedBatch, ProducerEntry, Producers, TransactionVersion};
@@ -85,8 +85,10 @@ impl Producers {
         if rules.injects(Bug::SkipSequenceCheck) {
             return Ok(Next);
         }
-        if let Some(original) = known.and_then(|known| known.find(batch)) {
-            return Ok(Duplicate(original));
+        if let Some(known) = known
+            && let Some(original) = known.find(batch)
+        {
+            return check_duplicate(rules, known, batch, original);
         }
         let transaction = self.check_transaction(rules, batch, joined);
         if batch.kind == BatchKind::Transactional {
@@ -213,6 +215,24 @@ impl Producers {
     }
 }
 
+/// I2: a transactional batch is a duplicate only of a batch in its open transaction. After an abort librdkafka gives
+/// new records the sequence numbers of a batch that had no acknowledgement. With this error it takes a new epoch.
+fn check_duplicate(
+    rules: impl Rules,
+    known: &ProducerEntry,
+    batch: &ProducerBatch,
+    original: ProducedBatch,
+) -> Result<SequenceCheck, ErrorCode> {
+    let is_in_open_transaction = known.transaction.is_some_and(|first| first <= original.base);
+    if batch.kind == BatchKind::Transactional
+        && !is_in_open_transaction
+        && !rules.injects(Bug::DuplicateAcrossMarker)
+    {
+        return Err(ErrorCode::UnknownProducerId);
+    }
+    Ok(Duplicate(original))
+}
+
 fn without_sequence(id: ProducerId, epoch: ProducerEpoch, kind: BatchKind) -> ProducerBatch {
     ProducerBatch { id, epoch, first_sequence: 0, last_sequence: 0, timestamp: -1, kind }
 }
@@ -319,6 +339,18 @@ mod tests {
         assert_eq!(plain, Err(ErrorCode::InvalidTxnState));
         let gap = open.check(Shipped, Origin::Client, &batch(0, 2, 2));
         assert_eq!(gap, Err(ErrorCode::OutOfOrderSequenceNumber));
+    }
+
+    #[test]
+    fn a_transactional_batch_is_a_duplicate_only_in_its_open_transaction() {
+        let (first, second) = (transactional(0, 0), transactional(0, 1));
+        let refused = Err(ErrorCode::UnknownProducerId);
+        assert_eq!(after(&[first, marker(0, 0)]).check(Shipped, joined(2, One), &first), refused);
+        let next = after(&[first, marker(0, 0), second]);
+        assert_eq!(next.check(Shipped, Origin::Client, &first), refused);
+        let repeated = next.check(Shipped, Origin::Client, &second);
+        let Ok(Duplicate(original)) = repeated else { panic!("{repeated:?}") };
+        assert_eq!(original.base, Offset(2));
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! Transactions that hold consumers back, as administrators find and end them.
 
+use std::net::SocketAddr;
 use std::time::UNIX_EPOCH;
 
 use kraft_tests::eventually;
@@ -7,7 +8,7 @@ use kraft_tests::local::Local;
 use kraft_tests::producer::{Producer, transactional_batch};
 use kraft_tests::wire::{Connection, produce_request, produced, topic_name};
 use proto_kafka::messages::{
-    AddPartitionsToTxnRequest, DescribeTransactionsRequest, FindCoordinatorRequest,
+    AddPartitionsToTxnRequest, DescribeTransactionsRequest, EndTxnRequest, FindCoordinatorRequest,
     InitProducerIdRequest, ListOffsetsRequest, ProducerId, TransactionalId, WriteTxnMarkersRequest,
 };
 use proto_kafka::protocol::StrBytes;
@@ -15,6 +16,7 @@ use proto_kafka::protocol::StrBytes;
 const CONCURRENT_TRANSACTIONS: i16 = 51;
 const INVALID_PRODUCER_EPOCH: i16 = 47;
 const NOT_ENOUGH_REPLICAS: i16 = 19;
+const UNKNOWN_PRODUCER_ID: i16 = 59;
 const UNKNOWN_TOPIC_OR_PARTITION: i16 = 3;
 
 fn id(name: &str) -> TransactionalId {
@@ -143,21 +145,94 @@ fn markers_by_hand_need_a_hanging_transaction_and_a_fitting_epoch() {
     assert_eq!(write(producer.epoch, vec![0]), [INVALID_PRODUCER_EPOCH], "it is fenced");
 }
 
+/// A producer of transaction version 1, request by request.
+struct OlderProducer {
+    connection: Connection,
+    producer: Producer,
+}
+
+impl OlderProducer {
+    fn new(address: SocketAddr) -> OlderProducer {
+        let mut connection = Connection::open(address).expect("it accepts clients");
+        OlderProducer { producer: own(&mut connection, "writer"), connection }
+    }
+
+    fn begin(&mut self) {
+        use proto_kafka::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
+        let topic =
+            AddPartitionsToTxnTopic::default().with_name(topic_name("t")).with_partitions(vec![0]);
+        let add = AddPartitionsToTxnRequest::default()
+            .with_v3_and_below_transactional_id(id("writer"))
+            .with_v3_and_below_producer_id(ProducerId(self.producer.id))
+            .with_v3_and_below_producer_epoch(self.producer.epoch)
+            .with_v3_and_below_topics(vec![topic]);
+        eventually("the partition is added", || {
+            let added = self.connection.call(3, &add).expect("a response");
+            let result = &added.results_by_topic_v3_and_below[0].results_by_partition[0];
+            (result.partition_error_code == 0).then_some(())
+        });
+    }
+
+    /// Returns the error code and the offset.
+    fn write(&mut self, sequence: i32, value: &[u8]) -> (i16, i64) {
+        let batch = transactional_batch(&[value], Producer { sequence, ..self.producer });
+        let request = produce_request("t", 0, -1, batch).with_transactional_id(Some(id("writer")));
+        produced(&self.connection.call(9, &request).expect("a response")).expect("one")
+    }
+
+    fn end(&mut self, commits: bool) {
+        let end = EndTxnRequest::default()
+            .with_transactional_id(id("writer"))
+            .with_producer_id(ProducerId(self.producer.id))
+            .with_producer_epoch(self.producer.epoch)
+            .with_committed(commits);
+        assert_eq!(self.connection.call(3, &end).expect("a response").error_code, 0);
+    }
+}
+
+/// The evidence of the report's finding about reused sequence numbers.
+fn reused_sequence(local: &Local) -> String {
+    eventually("the report has the finding", || {
+        let report = local.json(&["report"]);
+        let findings = report["findings"].as_array()?;
+        let finding = findings.iter().find(|it| it["kind"] == "reused-sequence")?;
+        Some(finding["evidence"].as_str()?.to_owned())
+    })
+}
+
+#[test]
+fn an_aborted_batch_stands_for_no_later_one() {
+    let local = Local::up(&["--combined", "1", "--topic", "t", "--report"]);
+    let mut producer = OlderProducer::new(local.first_broker());
+    producer.begin();
+    assert_eq!(producer.write(0, b"order 1"), (0, 0));
+    producer.end(false);
+    producer.begin();
+    assert_eq!(producer.write(0, b"order 1").0, UNKNOWN_PRODUCER_ID);
+    let retried = [producer.write(1, b"order 2"), producer.write(1, b"order 2")];
+    assert_eq!(retried, [(0, 2); 2], "within a transaction a retry is a duplicate");
+    let evidence = reused_sequence(&local);
+    assert!(evidence.starts_with("t/0 refused them after the abort at offset 1"), "{evidence}");
+}
+
+#[test]
+fn the_report_finds_an_aborted_batch_in_the_next_transaction() {
+    let local = Local::up(&["--combined", "1", "--topic", "t", "--report"]);
+    let mut producer = OlderProducer::new(local.first_broker());
+    producer.begin();
+    producer.end(false);
+    producer.begin();
+    assert_eq!([producer.write(0, b"aborted"), producer.write(0, b"wanted")], [(0, 1); 2]);
+    let evidence = reused_sequence(&local);
+    assert!(evidence.starts_with("t/0 acknowledged them with offset 1"), "{evidence}");
+}
+
 #[test]
 fn an_older_producer_continues_in_a_partition_that_does_not_know_it() {
-    use proto_kafka::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
-    let (_local, mut connection) = with_topic();
-    let producer = own(&mut connection, "writer");
-    let topic =
-        AddPartitionsToTxnTopic::default().with_name(topic_name("t")).with_partitions(vec![0]);
-    let add = AddPartitionsToTxnRequest::default()
-        .with_v3_and_below_transactional_id(id("writer"))
-        .with_v3_and_below_producer_id(ProducerId(producer.id))
-        .with_v3_and_below_producer_epoch(producer.epoch)
-        .with_v3_and_below_topics(vec![topic]);
-    connection.call(3, &add).expect("a response");
-    let mut send =
-        |sequence| write(&mut connection, "writer", Producer { sequence, ..producer }, 9);
+    let (local, _) = with_topic();
+    let mut producer = OlderProducer::new(local.first_broker());
+    producer.begin();
+    let mut send = |sequence| producer.write(sequence, b"x").0;
     assert_eq!([send(41), send(40), send(41)], [NOT_ENOUGH_REPLICAS; 3]);
     assert_eq!([send(40), send(41)], [0, 0]);
 }

@@ -147,6 +147,9 @@ impl Observer {
         if let Some(aborted_producer) = partition.log.appended(node, &batch.header, room) {
             self.transactions.aborted(aborted_producer, room);
         }
+        if partition.log.has(batch.header.epoch.0, batch.header.base.0) {
+            partition.sequences.appended(batch, room);
+        }
     }
 
     /// Notes the response for one batch, whose `result` is its base offset.
@@ -161,6 +164,7 @@ impl Observer {
         let room = &mut self.room;
         self.recoveries.response(entry, Target::Produce(offer.place.id), result.is_ok(), room);
         let Some(partition) = room.entry(&mut self.partitions, &offer.place) else { return };
+        partition.sequences.produced(&entry.client, offer, result, room);
         let Ok(base_offset) = result else {
             partition.retries.failed(entry, offer);
             return;

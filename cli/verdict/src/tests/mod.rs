@@ -1,6 +1,7 @@
 //! Each story ends with a finding, and has a turn that clears its client.
 
 mod members;
+mod sequences;
 
 use std::ops::Range;
 

@@ -88,16 +88,17 @@ impl TransactionModel {
         }
         for transaction in 0..state.begun {
             let it = &state.transactions[usize::from(transaction)];
-            if it.is_sent {
+            let later = &state.transactions[usize::from(transaction) + 1..usize::from(state.begun)];
+            // The assumptions of I2 and T10: in version one no broker can tell a late batch or EndTxn from one
+            // of the next transaction.
+            let is_last_of_epoch = later.iter().all(|next| next.epoch != it.epoch);
+            if it.is_sent && (is_last_of_epoch || !it.is_dropped) {
                 let can_arrive =
                     |&partition: &u8| state.left.repeats > 0 || !has(it.acknowledged, partition);
                 let partitions = (0..PARTITIONS as u8).filter(can_arrive);
                 all.extend(partitions.map(|partition| Action::Write { transaction, partition }));
             }
-            // In version one a late request could end the next transaction (T10): see
-            // `crate::known`.
-            let begun = &state.transactions[usize::from(transaction) + 1..usize::from(state.begun)];
-            if it.asked.is_some() && begun.iter().all(|next| next.epoch != it.epoch) {
+            if it.asked.is_some() && is_last_of_epoch {
                 all.push(Action::Repeat { transaction });
             }
         }

@@ -95,7 +95,9 @@ impl Turn<'_> {
                 let client = &mut self.state.clients[usize::from(client)];
                 let Phase::Writes(transaction) = client.phase else { return None };
                 client.phase = Phase::Ends(transaction);
-                self.state.transactions[usize::from(transaction)].asked = Some(outcome);
+                let ended = &mut self.state.transactions[usize::from(transaction)];
+                ended.asked = Some(outcome);
+                ended.is_dropped = self.model.reuses_sequences && !ended.is_written();
                 return self.end(transaction);
             }
             Action::Repeat { transaction } => return self.end(transaction),
@@ -140,9 +142,10 @@ impl Turn<'_> {
             TransactionVersion::Two => Phase::Writes(number),
         };
         let earlier = &self.state.transactions[..usize::from(number)];
+        let counted = earlier.iter().filter(|it| it.epoch == client.epoch && !it.is_dropped);
         self.state.transactions[usize::from(number)] = Transaction {
             epoch: client.epoch,
-            sequence: earlier.iter().filter(|it| it.epoch == client.epoch).count() as u8,
+            sequence: counted.count() as u8,
             is_sent: version == TransactionVersion::Two,
             ..Transaction::default()
         };

@@ -37,6 +37,9 @@ pub struct TransactionModel {
     pub has_offsets: bool,
     /// Whether the coordinator's broker learns of the second partition only later.
     pub is_new: bool,
+    /// Whether a producer that aborts without all acknowledgements keeps its epoch, and uses the same sequence numbers
+    /// again, as librdkafka does.
+    pub reuses_sequences: bool,
     pub left: Budget,
     pub reaches: &'static [Witness],
 }
@@ -63,6 +66,7 @@ pub(super) const CALM: TransactionModel = TransactionModel {
     replicas: 1,
     has_offsets: false,
     is_new: false,
+    reuses_sequences: false,
     left: Budget { hurries: 1, ..NOTHING },
     reaches: &[Witness::Committed, Witness::Aborted],
 };
@@ -140,6 +144,17 @@ pub(super) const OLDER_ELECTIONS: TransactionModel = TransactionModel {
     ..OLDER
 };
 
+/// Such a client uses the sequence numbers of an aborted transaction again.
+const OLDER_REUSE: TransactionModel = TransactionModel {
+    name: "transactions-older-reuse",
+    transactions: 3,
+    lag: 0,
+    reuses_sequences: true,
+    left: Budget { recoveries: 1, ..NOTHING },
+    reaches: &[Witness::Committed, Witness::Recovered],
+    ..OLDER
+};
+
 /// An administrator aborts a transaction of such a client by hand.
 pub(super) const BY_HAND: TransactionModel = TransactionModel {
     name: "transactions-by-hand",
@@ -203,6 +218,7 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(OFFSETS, Tier::Quick),
         configuration!(OLDER, Tier::Quick),
         configuration!(OLDER_ELECTIONS, Tier::Quick),
+        configuration!(OLDER_REUSE, Tier::Quick),
         configuration!(BY_HAND, Tier::Quick),
         configuration!(FAILOVERS, Tier::Quick),
         configuration!(LONG, Tier::Full),
@@ -234,6 +250,7 @@ pub fn mutations() -> Vec<Mutation> {
         mutation!(StateBeforeAppend, CALM),
         mutation!(LateAnswerJoins, OLDER),
         mutation!(StaleMarkerCounts, OLDER),
+        mutation!(DuplicateAcrossMarker, OLDER_REUSE),
         mutation!(AbortKnownTransaction, BY_HAND),
         mutation!(LateRepair, BY_HAND),
         mutation!(GuessLostCommit, BY_HAND),

@@ -49,6 +49,9 @@ impl Checked for TransactionModel {
         if self.has_offsets {
             text += ", offsets in one of the partitions";
         }
+        if self.reuses_sequences {
+            text += ", sequence numbers that are used again after an abort";
+        }
         if self.is_new {
             text += ", a new partition";
         }

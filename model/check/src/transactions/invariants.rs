@@ -53,7 +53,7 @@ pub(super) const INVARIANTS: &[Invariant<TransactionModel>] = &[
     (
         KEPT,
         is_every_record_kept,
-        "I2, I3, T23: a record of an ended transaction is not appended again",
+        "I2, I3, T23: a record of an ended transaction is not appended again, and stands for no later one",
     ),
     (
         SOUND,

@@ -93,8 +93,10 @@ pub enum Phase {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Transaction {
     pub epoch: u8,
-    /// Its number among the transactions in this epoch, which is also the sequence number of its records.
+    /// The sequence number of its records.
     pub sequence: u8,
+    /// Whether its producer has taken that number back with the abort.
+    pub is_dropped: bool,
     /// Whether the producer has sent its records.
     pub is_sent: bool,
     /// The partitions that have acknowledged its record.

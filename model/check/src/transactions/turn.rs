@@ -222,7 +222,8 @@ impl Turn<'_> {
             Err(_) => client.phase = Phase::Fenced,
         }
         // The records that may still arrive need another epoch than the next ones.
-        if self.model.version == TransactionVersion::One && result.is_ok() && !ended.is_written() {
+        let needs_epoch = !ended.is_written() && !ended.is_dropped;
+        if self.model.version == TransactionVersion::One && result.is_ok() && needs_epoch {
             (client.phase, client.expects) = (Phase::New, Some(client.epoch));
         }
     }

@@ -71,7 +71,11 @@ impl History {
         if is_marker || all == [InvalidProducerEpoch] {
             return all;
         }
-        if self.original(batch).is_some() {
+        if let Some(original) = self.original(batch) {
+            let has_ended = self.open().is_none_or(|first| original < first);
+            if batch.kind == BatchKind::Transactional && has_ended {
+                return vec![UnknownProducerId];
+            }
             return Vec::new();
         }
         all.extend(self.sequence_refusal(batch, origin));
