@@ -533,6 +533,8 @@ bugs! {
     ReadBeforeCatchingUp = "read-before-catching-up",
     /// R6: a leader answers when other replicas confirm its epoch.
     ReadFromDeposed = "read-from-deposed",
+    /// R6: a leader asks every replica that may be elected, also those outside its ISR.
+    ReadFromLoneLeader = "read-from-lone-leader",
     /// R7: each spelling of a key gets a tombstone.
     TombstoneOfOwnKey = "tombstone-of-own-key",
     /// Q12: an observer campaigns if a candidate with a shorter log needs its vote.

@@ -21,12 +21,6 @@ const ALL: &[KnownViolation] = &[
         models: &["damage-repair", "damage-repair-compacted"],
     },
     KnownViolation {
-        rule: "R6",
-        invariant: "a read sees all acknowledged changes",
-        case: "a leader that is alone in its ISR is cut off and replaced, and still answers reads",
-        models: &["schemas", "schemas-compaction"],
-    },
-    KnownViolation {
         rule: "T10",
         invariant: "a producer learns only a committed outcome",
         case: "an EndTxn of transaction version 1 arrives during the next transaction, or at a coordinator \

@@ -14,6 +14,7 @@ mod balancing;
 mod changes;
 mod conceal;
 pub mod config;
+pub mod confirmation;
 mod controller;
 mod event;
 mod features;

@@ -117,15 +117,6 @@ impl<R: Rules> Replica<R> {
         }
     }
 
-    /// Whether `node` is in the maximal ISR of this leader (L2).
-    pub fn may_be_in_sync(&self, node: NodeId) -> bool {
-        let proposed = match &self.role {
-            Role::Leader(leader) => leader.proposal.may_contain(node),
-            Role::Idle | Role::Follower(_) => false,
-        };
-        proposed || self.committed_isr().contains(&node)
-    }
-
     /// The followers whose position this leader knows.
     pub fn known_followers(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.followers.iter().filter(|follower| follower.fetched).map(|follower| follower.node)

@@ -43,6 +43,28 @@ impl<R: Rules> Replica<R> {
         self.committed_isr()
     }
 
+    /// Whether `node` is in the maximal ISR of this leader (L2).
+    pub fn may_be_in_sync(&self, node: NodeId) -> bool {
+        let proposed = match &self.role {
+            Role::Leader(leader) => leader.proposal.may_contain(node),
+            Role::Idle | Role::Follower(_) => false,
+        };
+        proposed || self.committed_isr().contains(&node)
+    }
+
+    /// R6: the replicas that the controller may elect in place of this leader. While the ISR is too small, any of them may
+    /// be in the ELR (P6).
+    pub fn possible_successors(&self) -> Vec<NodeId> {
+        let may_be_elected = |node: &NodeId| {
+            if self.rules.injects(Bug::ReadFromLoneLeader) {
+                return self.committed_isr().contains(node);
+            }
+            self.may_be_in_sync(*node) || !self.has_enough_replicas()
+        };
+        let others = self.view.partition.replicas.without(&[self.me]);
+        others.iter().copied().filter(may_be_elected).collect()
+    }
+
     /// The last metadata that this replica has received.
     pub fn view(&self) -> &View {
         &self.view

@@ -11,10 +11,8 @@ pub struct Standing {
     pub end: Offset,
     /// Whether the records of earlier leaders are below the high watermark.
     pub has_caught_up: bool,
-    /// The other members of the ISR.
+    /// The replicas that may be elected in its place.
     pub witnesses: Vec<NodeId>,
-    /// So many other replicas leave fewer than `min.insync.replicas` to a later leader.
-    pub quorum: usize,
 }
 
 impl Standing {
@@ -25,23 +23,19 @@ impl Standing {
             Err(ErrorCode::OffsetNotAvailable) => false,
             other => other.map(|_| true)?,
         };
-        let replicas = replica.partition().replicas.len();
-        let others = replica.isr().iter().filter(|it| Some(**it) != replica.leader());
         Ok(Standing {
             epoch: replica.leader_epoch(),
             high_watermark: replica.high_watermark(),
             end: log.end(),
             has_caught_up,
-            witnesses: others.copied().collect(),
-            quorum: replicas.saturating_sub(replica.view().min_isr as usize),
+            witnesses: replica.possible_successors(),
         })
     }
 
     /// Whether the records below the high watermark are all acknowledged ones, if so many witnesses have since said that
-    /// they know no later leader epoch.
+    /// they know no later leader epoch. The controller can say this for all of them (K9).
     pub fn is_current(&self, confirmations: usize, rules: impl Rules) -> bool {
         (self.has_caught_up || rules.injects(Bug::ReadBeforeCatchingUp))
-            && (confirmations >= self.quorum.min(self.witnesses.len())
-                || rules.injects(Bug::ReadFromDeposed))
+            && (confirmations >= self.witnesses.len() || rules.injects(Bug::ReadFromDeposed))
     }
 }

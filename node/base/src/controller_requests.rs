@@ -1,6 +1,7 @@
 //! Requests to the active controller, each with the type of its response.
 
 use kraft_model::access::{Acl, AclFilter};
+use kraft_model::metadata::confirmation::{self, LeaderEpochs};
 use kraft_model::metadata::{
     AlterAnswer, AlterPartition, AlterUsers, BrokerHeartbeat, BrokerRegistration, ConfigChange,
     CreatePartitions, ElectLeaders, FeatureUpdate, HeartbeatReply, Inventory, NewTopic,
@@ -71,4 +72,14 @@ pub fn register_with_logs(
 ) -> ControllerRequest<Result<BrokerEpoch, Refusal>> {
     let answer = register_broker(broker.clone()).answer;
     ControllerRequest { request: Request::RegisterWithLogs(broker, logs), answer }
+}
+
+/// K9: whether these leader epochs are still the latest.
+pub fn confirm_leader_epochs(
+    broker: NodeId,
+    epoch: BrokerEpoch,
+    known: &LeaderEpochs,
+) -> ControllerRequest<bool> {
+    let answer = |response| Ok(confirmation::is_confirmed(&response));
+    ControllerRequest { request: confirmation::question(broker, epoch, known), answer }
 }

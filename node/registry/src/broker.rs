@@ -6,6 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use kraft_base::registry::{RegistryAnswer, RegistryQuestion};
 use kraft_base::trace::{Recorder, TraceError};
+use kraft_model::metadata::confirmation::LeaderEpochs;
 use kraft_model::metadata::{Image, Refusal};
 use kraft_model::schemas::Standing;
 use kraft_model::{ErrorCode, LeaderEpoch, NodeId, Offset, TopicPartition};
@@ -28,7 +29,7 @@ pub trait Broker: 'static {
     /// The trace's file cannot be created.
     fn open_recorder(&self) -> Result<Recorder, TraceError>;
 
-    /// The offsets, the epoch and the ISR of a partition that this broker leads.
+    /// The offsets, the epoch and the witnesses of a partition that this broker leads.
     async fn standing(&self, partition: TopicPartition) -> Result<Standing, ErrorCode>;
 
     /// The leader epoch that this broker's replica of the partition knows.
@@ -54,6 +55,9 @@ pub trait Broker: 'static {
 
     /// Asks another broker. There is no answer if there is no link, or if it closes first.
     async fn ask(&self, broker: NodeId, question: RegistryQuestion) -> Option<RegistryAnswer>;
+
+    /// K9: whether the active controller answers in time, and knows no later leader epochs than these.
+    async fn confirm_leader_epochs(&self, known: &LeaderEpochs) -> bool;
 
     /// Asks the controller to create `_schemas`. With `only_ask` it only says whether it would.
     async fn create_topic(&self, only_ask: bool) -> Result<(), Refusal>;

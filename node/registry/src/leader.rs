@@ -8,10 +8,8 @@ use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use futures_util::StreamExt;
-use futures_util::stream::FuturesUnordered;
 use kraft_base::limits::REGISTRY_LEASE;
-use kraft_base::registry::{ApiRequest, ApiResponse, RegistryAnswer, RegistryQuestion, Unanswered};
+use kraft_base::registry::{ApiRequest, ApiResponse, Unanswered};
 use kraft_base::trace::Recorder;
 use kraft_isolation::Workers;
 use kraft_model::coordinator::Fold;
@@ -28,6 +26,7 @@ use tokio::time::{Instant, sleep_until};
 use crate::api::{self, Call, Error, Parser, Plan};
 use crate::batches;
 use crate::broker::Broker;
+use crate::confirmation::Confirmations;
 use crate::lanes::Lanes;
 use crate::revision::Revision;
 
@@ -39,6 +38,7 @@ pub(crate) struct Leader<B> {
     published: RefCell<Option<Published>>,
     /// Until then some broker may validate records without asking for the [`Revision`].
     leased_until: Cell<Instant>,
+    pub confirmations: Confirmations,
     pub parser: Parser,
     pub lanes: Lanes,
 }
@@ -71,6 +71,7 @@ impl<B: Broker> Leader<B> {
             shell: Mutex::default(),
             published: RefCell::default(),
             leased_until: Cell::new(Instant::now()),
+            confirmations: Confirmations::default(),
             parser: Parser::new(workers),
             lanes: Lanes::default(),
         }
@@ -106,7 +107,9 @@ impl<B: Broker> Leader<B> {
                     Submitted::Outdated => continue,
                 },
             };
-            self.confirm_leadership(partition, &standing).await?;
+            if !self.confirmations.is_current(&self.broker, partition, &standing).await {
+                return Err(ErrorCode::NotLeaderOrFollower.into());
+            }
             return Ok(response);
         }
     }
@@ -133,31 +136,6 @@ impl<B: Broker> Leader<B> {
             Ok(call) if call.is_plain_fetch_by_id() => Ok(plan()),
             _ => self.lanes.reads.run(plan).await,
         }
-    }
-
-    /// R6: a deposed leader may lack acknowledged changes. So before it answers from its state, enough
-    /// other members of its ISR, the *witnesses*, must say that they know no later leader epoch.
-    async fn confirm_leadership(
-        &self,
-        partition: TopicPartition,
-        standing: &Standing,
-    ) -> Result<(), ErrorCode> {
-        let mut answers = FuturesUnordered::new();
-        for witness in &standing.witnesses {
-            answers.push(self.broker.ask(*witness, RegistryQuestion::LeaderEpoch(partition)));
-        }
-        let mut confirmations = 0;
-        while !standing.is_current(confirmations, Shipped) {
-            let Some(answer) = answers.next().await else {
-                return Err(ErrorCode::NotLeaderOrFollower);
-            };
-            if let Some(RegistryAnswer::LeaderEpoch(Ok(known_epoch))) = answer
-                && known_epoch <= standing.epoch
-            {
-                confirmations += 1;
-            }
-        }
-        Ok(())
     }
 
     /// Returns a state that has all records below `end`.

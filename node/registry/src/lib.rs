@@ -30,6 +30,7 @@ pub mod api;
 mod batches;
 mod broker;
 pub mod codec;
+mod confirmation;
 mod guid;
 mod http;
 mod json;

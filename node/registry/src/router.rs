@@ -9,6 +9,7 @@ use kraft_base::limits::REGISTRY_TIME;
 use kraft_base::registry::{ApiRequest, ApiResponse, RegistryAnswer, RegistryQuestion, Unanswered};
 use kraft_isolation::{Limits, Workers};
 use kraft_model::metadata::Image;
+use kraft_model::metadata::confirmation::LeaderEpochs;
 use kraft_model::schemas::{Registry, SCHEMAS_TOPIC};
 use kraft_model::{ErrorCode, NodeId, TopicPartition};
 use tokio::time::{sleep, timeout};
@@ -176,6 +177,11 @@ impl<B: Broker> Router<B> {
             Plan::Change(..) => None,
         };
         let only_ask = response.is_some();
+        // A replaced controller may not know of the topic either.
+        let confirmations = &self.leader.confirmations;
+        if only_ask && !confirmations.ask_controller(self.broker(), LeaderEpochs::new()).await {
+            return Err(ErrorCode::RequestTimedOut.into());
+        }
         let Err(refusal) = self.broker().create_topic(only_ask).await else {
             return response.ok_or(topic_exists);
         };

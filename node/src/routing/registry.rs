@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
-use kraft_base::controller_requests::create_topics;
+use kraft_base::controller_requests::{confirm_leader_epochs, create_topics};
 use kraft_base::limits::CLIENT_FRAME;
 use kraft_base::limits::budget::Budget;
 use kraft_base::partitions::{ListOffset, PartitionView, Question};
@@ -16,9 +16,10 @@ use kraft_base::trace::{Origin, Recorder, TraceError};
 use kraft_broker::shard::Partitions;
 use kraft_config::NodeConfig;
 use kraft_controller::client::ControllerClient;
+use kraft_model::metadata::confirmation::LeaderEpochs;
 use kraft_model::metadata::{Image, Refusal};
 use kraft_model::schemas::Standing;
-use kraft_model::{ErrorCode, LeaderEpoch, NodeId, Offset, TopicPartition};
+use kraft_model::{BrokerEpoch, ErrorCode, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kraft_peer::{TransactionAnswer, TransactionQuestion};
 use kraft_registry::{Broker, Router, Validator};
 use tokio::sync::{mpsc, oneshot, watch};
@@ -33,6 +34,7 @@ pub(crate) struct RegistryBroker {
     pub origin: Origin,
     pub cluster_name: Arc<str>,
     pub images: watch::Receiver<Arc<Image>>,
+    pub broker_epoch: watch::Receiver<BrokerEpoch>,
     pub partitions: Partitions,
     pub controller: ControllerClient,
     pub refused_topics: super::refused_topics::RefusedTopics,
@@ -130,6 +132,11 @@ impl Broker for RegistryBroker {
             Ok(Some(TransactionAnswer::Registry(answer))) => Some(answer),
             _ => None,
         }
+    }
+
+    async fn confirm_leader_epochs(&self, known: &LeaderEpochs) -> bool {
+        let question = confirm_leader_epochs(self.id(), *self.broker_epoch.borrow(), known);
+        self.controller.call(question, QUESTION_TIME).await.unwrap_or(false)
     }
 
     async fn create_topic(&self, only_ask: bool) -> Result<(), Refusal> {

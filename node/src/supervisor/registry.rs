@@ -89,6 +89,7 @@ pub(super) fn start(
             origin,
             cluster_name: Arc::clone(&backend.cluster_name),
             images: backend.image.clone(),
+            broker_epoch: backend.broker_epoch.clone(),
             partitions: backend.partitions.clone(),
             controller: backend.controller.clone(),
             refused_topics: backend.refused_topics.clone(),

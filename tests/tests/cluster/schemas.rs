@@ -81,6 +81,33 @@ fn the_address_and_the_ids_survive_kills_cuts_and_restarts() {
     assert_eq!([registry.register("c", "long"), registry.register("d", "bytes")], [2, 4]);
 }
 
+/// The brokers share the registry's address, so a request reaches one of those that run.
+#[test]
+fn a_lone_leader_answers_reads_only_while_the_controller_confirms_it() {
+    let shape = "--controllers 1 --brokers 3 --set broker.session.timeout.ms=3000 --set broker.heartbeat.interval.ms=500";
+    let registry = Registry::up(&Vec::from_iter(shape.split(' ')));
+    let run = |arguments: &[&str]| drop(registry.local.run(arguments));
+    let partition =
+        || registry.local.json(&["topics", "describe", "_schemas"])[0]["partitions"][0].clone();
+    assert_eq!(registry.register("a", "int"), 1);
+    let leader = partition()["leader"].to_string();
+    let followers = Vec::from_iter(["2", "3", "4"].into_iter().filter(|id| **id != leader));
+    run(&["kill", followers[0], followers[1], "--stay-down"]);
+    eventually("the leader is alone", || (partition()["isr"].as_array()?.len() == 1).then_some(()));
+    assert_eq!(registry.call("GET /subjects", &json!({})), json!(["a"]));
+
+    run(&["pause", &leader]);
+    for follower in &followers {
+        run(&["restart", follower]);
+    }
+    eventually("the others have a leader", || (registry.register("b", "null") == 2).then_some(()));
+    run(&["kill", followers[0], followers[1], "--stay-down"]);
+    run(&["pause", "1"]);
+    run(&["resume", &leader]);
+    let stale = registry.call("GET /subjects", &json!({}));
+    assert!(stale["error_code"].as_i64().is_some_and(|code| code > 50_000), "{stale}");
+}
+
 #[test]
 fn records_of_another_registry_count_at_once() {
     let registry = Registry::up(&["--combined", "1"]);

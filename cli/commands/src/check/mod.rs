@@ -261,15 +261,15 @@ mod tests {
 
     #[test]
     fn a_known_violation_is_printed_beside_the_verdict() {
-        let model = kraft_check::models().into_iter().find(|model| model.name == "schemas");
+        let model = kraft_check::models().into_iter().find(|model| model.name == "damage-repair");
         let text = show::outcomes(&run::all(
             &[run::Job::from(model.expect("the model exists"))],
             1,
             usize::MAX,
             Lines::OfAll,
         ));
-        assert!(text.contains("holds; known violation beyond the bounds: R6"), "{text}");
-        assert!(text.contains("It fails if a leader that is alone in its ISR"), "{text}");
+        assert!(text.contains("holds; known violation beyond the bounds: D9"), "{text}");
+        assert!(text.contains("It fails if only a broker of release"), "{text}");
     }
 
     #[test]

@@ -5,9 +5,10 @@ use kraft_model::replica::Origin;
 use kraft_model::schemas::{
     Change, Effect, Event, Outcome, Record, Refusal, Registration, Registry,
 };
-use kraft_model::{Epoch, LeaderEpoch, Offset, Shipped};
+use kraft_model::{Epoch, LeaderEpoch, NodeId, Offset, Shipped};
 
 use super::config::SchemasModel;
+use super::standing::Situation;
 use super::state::{Attempt, Broken, State, Write};
 use super::wish::{SUBJECT, Wish};
 
@@ -23,7 +24,10 @@ pub enum Action {
     Failover {
         keeps_tail: bool,
     },
-    ReadFromDeposed,
+    /// The old leader knows an ISR with so many members.
+    ReadFromDeposed {
+        in_sync: i32,
+    },
     Foreign,
     Compact,
 }
@@ -32,6 +36,14 @@ pub enum Action {
 fn predecessors(registry: &Registry, change: &Change) -> Vec<u128> {
     let Change::Register(Registration { subject, .. }) = change else { return Vec::new() };
     registry.live_versions(subject).map(|it| it.1.schema.guid).collect()
+}
+
+/// Broker 1 is the successor. It confirms nothing, and neither does the controller. Broker 2 may not know of the election.
+fn is_confirmed_to_deposed(model: &SchemasModel, in_sync: i32) -> bool {
+    Situation::by_default(in_sync).standing(model.rules).is_some_and(|standing| {
+        let unaware = standing.witnesses.iter().filter(|witness| **witness != NodeId(1));
+        standing.is_current(unaware.count(), model.rules)
+    })
 }
 
 impl State {
@@ -56,9 +68,8 @@ impl State {
             actions.push(Action::Failover { keeps_tail: true });
             actions.extend((!is_committed).then_some(Action::Failover { keeps_tail: false }));
         }
-        // The replicas that follow the new leader confirm nothing.
-        if self.deposed.is_some() && self.standing(true).is_current(0, model.rules) {
-            actions.push(Action::ReadFromDeposed);
+        if self.deposed.is_some_and(|known| known < self.acknowledged) {
+            actions.extend((1..=3).map(|in_sync| Action::ReadFromDeposed { in_sync }));
         }
         actions.extend((self.foreign_left > 0).then_some(Action::Foreign));
         actions.extend((self.compactions_left > 0 && is_committed).then_some(Action::Compact));
@@ -83,8 +94,8 @@ impl State {
             Action::Append => self.append(model),
             Action::Commit => self.commit(),
             Action::Failover { keeps_tail } => self.fail_over(keeps_tail),
-            Action::ReadFromDeposed => {
-                self.breaks(self.deposed < Some(self.acknowledged), Broken::StaleRead);
+            Action::ReadFromDeposed { in_sync } => {
+                self.breaks(is_confirmed_to_deposed(model, in_sync), Broken::StaleRead);
             }
             Action::Foreign => self.write_foreign(),
             Action::Compact => self.compact(),

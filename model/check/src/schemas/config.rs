@@ -54,6 +54,7 @@ pub fn mutations() -> Vec<Mutation> {
         mutation!(DeleteReferenced, RACES),
         mutation!(ReadBeforeCatchingUp, RACES),
         mutation!(ReadFromDeposed, RACES),
+        mutation!(ReadFromLoneLeader, RACES),
         mutation!(TombstoneOfOwnKey, COMPACTION),
     ];
     all.extend(ledger::mutations());

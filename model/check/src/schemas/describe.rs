@@ -89,7 +89,9 @@ fn sentence(action: Action) -> String {
         Action::Failover { .. } => {
             "another broker leads, without the uncommitted records".to_owned()
         }
-        Action::ReadFromDeposed => "the old leader answers a read".to_owned(),
+        Action::ReadFromDeposed { in_sync } => {
+            format!("the old leader answers a read; it knows {in_sync} of 3 replicas as in sync")
+        }
         Action::Foreign => "another registry registers schema 3".to_owned(),
         Action::Compact => "the log is compacted".to_owned(),
     }

@@ -5,7 +5,9 @@
 use kraft_model::log::Log;
 use kraft_model::metadata::Partition;
 use kraft_model::replica::small_log::{SmallBatch, SmallLog};
-use kraft_model::replica::{Acks, DataLog, Effects, Event, Origin, Replica, View};
+use kraft_model::replica::{
+    Acks, DataLog, Effects, Event, Fetch, FetchPosition, Origin, Replica, View,
+};
 use kraft_model::schemas::Standing;
 use kraft_model::{BrokerEpoch, LeaderEpoch, NodeId, Offset, TopicPartition};
 
@@ -33,6 +35,8 @@ pub(super) struct Situation {
     leader: i32,
     /// The high watermark with which broker 0 starts.
     known: i64,
+    /// Whether the first replica outside the ISR has fetched all records, so that a leader proposes it.
+    is_joining: bool,
 }
 
 type State = Option<Situation>;
@@ -54,25 +58,24 @@ const EXACT: &str = "a leader answers a read exactly if it knows all acknowledge
 const INVARIANTS: &[Invariant<StandingModel>] = &[(
     EXACT,
     |model, state| state.is_none_or(|situation| situation.is_exact(model.rules)),
-    "R6: a leader answers when it has caught up, and no successor can have acknowledged a change",
+    "R6: a leader answers when it has caught up, and none of its possible successors knows a later epoch",
 )];
 
 const WITNESSES: [Witness<StandingModel>; 2] = [
     ("a leader has not caught up", |model, state| {
         standing(model, state).is_some_and(|standing| !standing.has_caught_up)
     }),
-    ("a leader with an uncommitted record needs only some of its witnesses", |model, state| {
-        standing(model, state).is_some_and(|standing| {
-            standing.high_watermark < standing.end
-                && standing.witnesses.len() > 1
-                && standing.is_current(1, model.rules)
-        })
+    ("a leader with enough replicas needs a witness outside its ISR", |model, state| {
+        let (Some(situation), Some(standing)) = (state, standing(model, state)) else {
+            return false;
+        };
+        situation.in_sync >= situation.min_isr
+            && standing.witnesses.contains(&NodeId(situation.in_sync))
     }),
 ];
 
 fn standing(model: &StandingModel, state: &State) -> Option<Standing> {
-    let (replica, log) = state.as_ref()?.replica(model.rules);
-    Standing::of(&replica, &log).ok()
+    state.as_ref()?.standing(model.rules)
 }
 
 fn list_situations(all: &mut Vec<Situation>) {
@@ -80,13 +83,20 @@ fn list_situations(all: &mut Vec<Situation>) {
         for in_sync in 1..=replicas {
             for min_isr in 1..=replicas + 1 {
                 for leader in 0..in_sync.min(2) {
-                    all.extend([0, 1].map(|known| Situation {
-                        replicas,
-                        in_sync,
-                        min_isr,
-                        leader,
-                        known,
-                    }));
+                    for known in [0, 1] {
+                        let calm = Situation {
+                            replicas,
+                            in_sync,
+                            min_isr,
+                            leader,
+                            known,
+                            is_joining: false,
+                        };
+                        all.push(calm);
+                        if in_sync < replicas {
+                            all.push(Situation { is_joining: true, ..calm });
+                        }
+                    }
                 }
             }
         }
@@ -94,10 +104,32 @@ fn list_situations(all: &mut Vec<Situation>) {
 }
 
 impl Situation {
+    /// Broker 0 has caught up as the leader of three replicas, with `min.insync.replicas=2`.
+    pub(super) fn by_default(in_sync: i32) -> Situation {
+        Situation { replicas: 3, in_sync, min_isr: 2, leader: 0, known: 1, is_joining: false }
+    }
+
+    pub(super) fn standing(self, rules: Mutated) -> Option<Standing> {
+        let (replica, log) = self.replica(rules);
+        Standing::of(&replica, &log).ok()
+    }
+
     fn replica(self, rules: Mutated) -> (Replica<Mutated>, SmallLog) {
         let mut log = SmallLog::default();
         Situation { leader: 0, known: 0, ..self }.start(rules, LeaderEpoch(0), &mut log);
-        (self.start(rules, EPOCH, &mut log), log)
+        let mut replica = self.start(rules, EPOCH, &mut log);
+        if self.is_joining {
+            let position = FetchPosition {
+                leader_epoch: EPOCH,
+                offset: log.end(),
+                last_epoch: LeaderEpoch(log.last_epoch()),
+                log_start: Offset::ZERO,
+            };
+            let fetch =
+                Fetch { follower: NodeId(self.in_sync), broker_epoch: BrokerEpoch(0), position };
+            replica.step(&mut log, Event::Fetch(fetch), &mut Effects::new());
+        }
+        (replica, log)
     }
 
     /// Starts broker 0. It appends a record if it leads.
@@ -130,18 +162,20 @@ impl Situation {
         let (replica, log) = self.replica(rules);
         let Ok(standing) = Standing::of(&replica, &log) else { return self.leader != 0 };
         let committed = replica.high_watermark();
+        // A successor comes from the ISR that the controller knows, or from the ELR while that ISR is too small.
+        let electable = match self.in_sync < self.min_isr.min(self.replicas) {
+            true => self.replicas,
+            false => self.in_sync + i32::from(self.is_joining),
+        };
         let is_exact_with = |confirmations: i32| {
-            // A successor comes from the ISR, and needs enough replicas that know its epoch.
-            let loyal = 1 + confirmations;
-            let may_be_overtaken = loyal < self.in_sync && self.replicas - loyal >= self.min_isr;
             standing.is_current(confirmations as usize, rules)
-                == (committed > Offset::ZERO && !may_be_overtaken)
+                == (committed > Offset::ZERO && 1 + confirmations == electable)
         };
         self.leader == 0
             && (standing.epoch, standing.high_watermark, standing.end)
                 == (EPOCH, committed, log.end())
-            && standing.witnesses.iter().copied().eq((1..self.in_sync).map(NodeId))
-            && (0..self.in_sync).all(is_exact_with)
+            && standing.witnesses.iter().copied().eq((1..electable).map(NodeId))
+            && (0..electable).all(is_exact_with)
     }
 }
 
@@ -151,18 +185,21 @@ impl Checked for StandingModel {
     }
 
     fn bounds(&self) -> String {
-        format!("1 to {REPLICAS} replicas, each size of the ISR, each min.insync.replicas")
+        format!(
+            "1 to {REPLICAS} replicas, each size of the ISR, with and without a proposed member, each min.insync.replicas"
+        )
     }
 
     fn describe_step(&self, _: &State, situation: &Action, after: &State) -> String {
-        let Situation { replicas, in_sync, min_isr, leader, known } = situation;
+        let Situation { replicas, in_sync, min_isr, leader, known, is_joining } = situation;
+        let joining = if *is_joining { " and one catches up" } else { "" };
         let needed = standing(self, after).and_then(|standing| {
             (0..=standing.witnesses.len()).find(|count| standing.is_current(*count, self.rules))
         });
         let answer = needed
             .map_or("no read".to_owned(), |count| format!("a read after {count} confirmations"));
         format!(
-            "broker {leader} leads {replicas} replicas, of which {in_sync} are in sync, with min.insync.replicas={min_isr}\n\
+            "broker {leader} leads {replicas} replicas, of which {in_sync} are in sync{joining}, with min.insync.replicas={min_isr}\n\
              broker 0 starts with one record and the high watermark {known}, and answers {answer}"
         )
     }

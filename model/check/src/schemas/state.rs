@@ -104,15 +104,14 @@ impl State {
         machine
     }
 
-    /// One of three replicas, with `min.insync.replicas=2`.
+    /// That of the present leader, which has one witness.
     pub(super) fn standing(&self, has_caught_up: bool) -> Standing {
         Standing {
             epoch: LeaderEpoch(0),
             high_watermark: Offset(self.high_watermark as i64),
             end: Offset(self.log.len() as i64),
             has_caught_up,
-            witnesses: vec![NodeId(2), NodeId(3)],
-            quorum: 1,
+            witnesses: vec![NodeId(1)],
         }
     }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::limits::MAX_RECORDS_PER_BATCH;
+use crate::metadata::confirmation;
 use crate::metadata::partition::{
     Brokers, Cause, Election, Refused, alter, proof, reassign, refusal,
 };
@@ -24,6 +25,10 @@ impl<R: Rules> DecisionContext<R> {
             )));
         }
         let mut records = Vec::new();
+        // K9: the response waits for this record, which a replaced controller cannot commit.
+        if confirmation::is_question(asked) {
+            records.push(Record::NoOp);
+        }
         let mut seen = BTreeSet::new();
         let mut results = Vec::with_capacity(asked.partitions.len());
         for one in &asked.partitions {

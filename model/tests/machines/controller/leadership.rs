@@ -1,9 +1,10 @@
-//! K1 to K3: responses wait for the commit, and uncommitted records are lost with the leadership.
+//! K1 to K3, K9: responses wait for the commit, and uncommitted records are lost with the leadership.
 
+use kraft_model::metadata::confirmation::{LeaderEpochs, is_confirmed, question};
 use kraft_model::metadata::{
     Event, METADATA_VERSION, METADATA_VERSION_FEATURE, Request, Response, Timer,
 };
-use kraft_model::{ErrorCode, NodeId};
+use kraft_model::{ErrorCode, LeaderEpoch, NodeId, TopicPartition};
 
 use super::cluster::{Cluster, TOPIC, new_topic};
 
@@ -142,4 +143,33 @@ fn an_appended_record_of_the_quorum_moves_the_next_offset() {
     assert!(matches!(created, Response::CreateTopics(_)), "{created:?}");
     assert!(cluster.end() > end, "it comes after the quorum's record");
     assert_eq!(cluster.controller.committed().end, cluster.end());
+}
+
+#[test]
+fn only_the_latest_leader_epoch_is_confirmed() {
+    let mut cluster = Cluster::with_topic(3);
+    cluster.expire(1);
+    let before = cluster.partition();
+    assert_eq!(before.leader, Some(NodeId(2)));
+    for broker in [2, 3] {
+        let confirmed = [-1, 0, 1].map(|ahead| {
+            let epoch = LeaderEpoch(before.leader_epoch.0 + ahead);
+            let known = [(TopicPartition { topic: TOPIC, partition: 0 }, epoch)].into();
+            is_confirmed(&cluster.ask(question(NodeId(broker), cluster.epoch_of(broker), &known)))
+        });
+        assert_eq!(confirmed, [false, true, false], "for broker {broker}");
+    }
+    assert_eq!(cluster.partition(), before);
+}
+
+#[test]
+fn a_controller_that_cannot_commit_confirms_nothing() {
+    let mut cluster = Cluster::with_topic(1);
+    let partition = TopicPartition { topic: TOPIC, partition: 0 };
+    for known in [LeaderEpochs::new(), [(partition, cluster.partition().leader_epoch)].into()] {
+        let id = cluster.send(question(NodeId(1), cluster.epoch_of(1), &known));
+        assert_eq!(cluster.reply(id), None);
+        cluster.commit();
+        assert!(cluster.reply(id).is_some_and(is_confirmed));
+    }
 }

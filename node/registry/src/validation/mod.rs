@@ -89,6 +89,10 @@ impl<B: Broker> Validator<B> {
 
     /// Checks those parts of the records for which the topic has a subject.
     async fn observe(&self, topic: &str, bytes: Bytes) -> Result<Vec<Misfit>, ErrorCode> {
+        // Without the topic, each question would cost the controller a record (R6).
+        if self.router.destination().is_none() {
+            return Ok(Vec::new());
+        }
         let checks_keys = self.has_subject(&Part::Key.subject(topic)).await?;
         let checks_values = self.has_subject(&Part::Value.subject(topic)).await?;
         self.check(topic, Batch { bytes, checks_keys, checks_values }, Purpose::Observe).await
