@@ -337,6 +337,12 @@ bugs! {
     StableIsInclusive = "stable-is-inclusive",
     /// T11: each transaction has an epoch of its own.
     EpochStays = "epoch-stays",
+    /// T10: a coordinator commits a record before it answers a repeated EndTxn of transaction version 1.
+    DeposedRepeatsEnd = "deposed-repeats-end",
+    /// T10: a coordinator commits a record before it answers a repeated AddPartitionsToTxn.
+    DeposedRepeatsAdd = "deposed-repeats-add",
+    /// T21: a broker does not ask a coordinator that is older than the producer's last marker.
+    DeposedVerifies = "deposed-verifies",
     /// T11: a repeated request gets the same response only if it asks for the same outcome.
     RetryIgnoresOutcome = "retry-ignores-outcome",
     /// T12: a timeout fences the producer.

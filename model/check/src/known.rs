@@ -21,13 +21,6 @@ const ALL: &[KnownViolation] = &[
         models: &["damage-repair", "damage-repair-compacted"],
     },
     KnownViolation {
-        rule: "T10",
-        invariant: "a producer learns only a committed outcome",
-        case: "an EndTxn of transaction version 1 arrives during the next transaction, or at a coordinator \
-               that does not know of its successor",
-        models: &["transactions-older", "transactions-older-elections", "transactions-by-hand"],
-    },
-    KnownViolation {
         rule: "T19",
         invariant: "a transaction has the same outcome in all partitions",
         case: "an administrator writes a marker while neither the partition's leader nor a replaced coordinator \

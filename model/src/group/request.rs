@@ -89,6 +89,8 @@ pub enum Response {
     /// repeated request.
     JoinTransaction {
         since: Offset,
+        /// T21: that of the producer's last marker here; -1 if there is none.
+        coordinator_epoch: i32,
     },
     EndTransaction(Result<(), ErrorCode>),
     /// A result for each partition, in the request's order.

@@ -23,7 +23,9 @@ impl GroupService {
         match producers.check_offsets(step.rules(), producer.id, producer.epoch, joined) {
             Ok(()) => {}
             Err(ErrorCode::InvalidTxnState) => {
-                return Response::JoinTransaction { since: producers.end_of(producer.id) };
+                let standing = producers.standing(producer.id, producer.epoch);
+                let (since, coordinator_epoch) = (standing.end, standing.coordinator_epoch);
+                return Response::JoinTransaction { since, coordinator_epoch };
             }
             Err(error) => return Response::CommitOffsets(Err(error)),
         }

@@ -57,6 +57,8 @@ pub struct ProducerStanding {
     /// T26: the end of what the producer and the transaction coordinator have written about its
     /// transactions.
     pub end: Offset,
+    /// T21: the epoch of the transaction coordinator that wrote the last marker; -1 if there is none.
+    pub coordinator_epoch: i32,
 }
 
 /// A transaction whose marker is in the log.
@@ -124,7 +126,8 @@ impl Producers {
         let opens = self.get(id).is_none_or(|known| {
             epoch > known.epoch || epoch == known.epoch && known.transaction.is_none()
         });
-        ProducerStanding { opens, end: self.end_of(id) }
+        let coordinator_epoch = self.get(id).map_or(-1, |known| known.coordinator_epoch);
+        ProducerStanding { opens, end: self.end_of(id), coordinator_epoch }
     }
 
     pub fn len(&self) -> usize {

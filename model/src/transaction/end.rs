@@ -5,7 +5,7 @@ use crate::producer::{Producer, TransactionVersion};
 use crate::{Bug, ErrorCode, Rules};
 
 use super::active::Active;
-use super::join::known;
+use super::join::{confirm_leadership, known};
 use super::record::{Outcome, Phase, Transaction};
 use super::request::{End, Request, Response};
 use super::service::{Step, TransactionService};
@@ -41,7 +41,14 @@ impl TransactionService {
             return step.reply(id, Response::End(decision.map(|_| end.producer)));
         };
         let ended = match decision {
-            Decision::Repeat => return step.reply(id, Response::End(Ok(open.current()))),
+            Decision::Repeat => {
+                if end.version == TransactionVersion::One
+                    && !step.rules().injects(Bug::DeposedRepeatsEnd)
+                {
+                    confirm_leadership(&end.id, step);
+                }
+                return step.reply(id, Response::End(Ok(open.current())));
+            }
             Decision::Park => {
                 let name = end.id.clone();
                 return active.park(&name, self.now, id, Request::End(end), step);

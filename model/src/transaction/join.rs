@@ -3,7 +3,7 @@
 use crate::collect::CollectByInsert;
 use crate::coordinator::{RequestId, fit};
 use crate::producer::Producer;
-use crate::{ErrorCode, Rules};
+use crate::{Bug, ErrorCode, Rules};
 
 use super::active::Active;
 use super::record::{Partitions, Phase, Record, Transaction};
@@ -35,6 +35,9 @@ impl TransactionService {
                 return active.park(&name, self.now, id, Request::Add(add), step);
             }
             _ if open.partitions.is_superset(&add.partitions) => {
+                if !step.rules().injects(Bug::DeposedRepeatsAdd) {
+                    confirm_leadership(&add.id, step);
+                }
                 return step.reply(id, Response::Add(Ok(())));
             }
             Phase::Ongoing => open.started,
@@ -50,6 +53,13 @@ impl TransactionService {
         self.write(active, &record.id, record.transaction, step);
         step.reply(id, Response::Add(Ok(())));
     }
+}
+
+/// T10: a request that looks like a repetition may be for a later transaction, which only a successor knows. So the
+/// id's record is written again. The response waits for it, and a replaced coordinator cannot commit it.
+pub(super) fn confirm_leadership<R: Rules>(id: &str, step: &mut Step<'_, R>) {
+    let transaction = step.latest().get(id).cloned();
+    step.append(vec![Record { id: id.to_owned(), transaction }]);
 }
 
 /// T21: returns the partitions that are not part of the producer's transaction. They accept no record

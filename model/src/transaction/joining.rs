@@ -1,10 +1,11 @@
 //! How partitions join a transaction before they get its first batch (T9, T20).
 
 use crate::collect::CollectByInsert;
+use crate::coordinator::{TRANSACTIONS_TOPIC, partition_of};
 use crate::metadata::Image;
 use crate::producer::{Producer, ProducerStanding, TransactionVersion};
 use crate::replica::Origin;
-use crate::{Bug, ErrorCode, NodeId, Offset, Rules, TopicPartition};
+use crate::{Bug, ErrorCode, LeaderEpoch, NodeId, Rules, TopicPartition};
 
 use super::record::Partitions;
 use super::request::{Add, Request, Response};
@@ -57,6 +58,34 @@ pub fn question(add: Add, version: TransactionVersion) -> Request {
     }
 }
 
+/// The epoch of the coordinator that a broker with this image asks about a transactional id.
+pub fn coordinator_epoch(image: &Image, id: &str) -> LeaderEpoch {
+    let topic = image.topic_named(TRANSACTIONS_TOPIC);
+    let partition = topic.and_then(|it| it.partitions.get(&partition_of(id, it.partitions.len())));
+    partition.map_or(LeaderEpoch::UNKNOWN, |it| it.leader_epoch)
+}
+
+/// T21: whether the [`question`] may go to the coordinator of the epoch `asked`. The producer's last marker in the
+/// partition is from the coordinator of the epoch `marked`. In version two that marker fences the batches of its transaction.
+///
+/// # Errors
+///
+/// COORDINATOR_NOT_AVAILABLE if the coordinator has been replaced. It may take the ended transaction for open.
+pub fn check_coordinator(
+    rules: impl Rules,
+    version: TransactionVersion,
+    asked: LeaderEpoch,
+    marked: i32,
+) -> Result<(), ErrorCode> {
+    if version == TransactionVersion::One
+        && asked.0 < marked
+        && !rules.injects(Bug::DeposedVerifies)
+    {
+        return Err(ErrorCode::CoordinatorNotAvailable);
+    }
+    Ok(())
+}
+
 /// Returns the partitions that are not part of the transaction, according to the response to [`question`].
 ///
 /// # Errors
@@ -85,7 +114,7 @@ struct Waiting {
     /// The batch's place in the request.
     index: usize,
     partition: (String, i32),
-    since: Offset,
+    standing: ProducerStanding,
 }
 
 impl Joining {
@@ -121,7 +150,7 @@ impl Joining {
             return Ok(());
         }
         let partition = partition.ok_or(ErrorCode::UnknownTopicOrPartition)?;
-        self.waiting.push(Waiting { index, partition, since: standing.end });
+        self.waiting.push(Waiting { index, partition, standing });
         Ok(())
     }
 
@@ -132,6 +161,21 @@ impl Joining {
         Some(question(Add { id: id.to_owned(), producer, partitions }, self.version))
     }
 
+    /// [`check_coordinator`] for all batches that wait.
+    ///
+    /// # Errors
+    ///
+    /// The request must not be sent. The error takes the place of its response.
+    pub fn check_coordinator(
+        &self,
+        rules: impl Rules,
+        asked: LeaderEpoch,
+    ) -> Result<(), ErrorCode> {
+        self.waiting.iter().try_for_each(|waiting| {
+            check_coordinator(rules, self.version, asked, waiting.standing.coordinator_epoch)
+        })
+    }
+
     /// For each batch that has waited for the response: with which origin it is appended, or why not.
     pub fn origins(
         self,
@@ -139,10 +183,10 @@ impl Joining {
     ) -> impl Iterator<Item = (usize, Result<Origin, ErrorCode>)> {
         let Joining { version, waiting, .. } = self;
         let outside = outside(response);
-        waiting.into_iter().map(move |Waiting { index, partition, since }| {
+        waiting.into_iter().map(move |Waiting { index, partition, standing }| {
             let origin = match &outside {
                 Ok(outside) if outside.contains(&partition) => Err(ErrorCode::TransactionAbortable),
-                Ok(_) => Ok(Origin::Joined { since, version }),
+                Ok(_) => Ok(Origin::Joined { since: standing.end, version }),
                 Err(error) => Err(*error),
             };
             (index, origin)

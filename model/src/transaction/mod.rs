@@ -46,7 +46,9 @@ pub use crate::coordinator::{TRANSACTIONS_TOPIC, partition_of};
 pub use crate::producer::{Producer, TransactionVersion};
 pub use config::TransactionConfig;
 pub use event::{Action, Effect, Event, Marker, Notice, Timer};
-pub use joining::{Joining, check_partitions, destination, outside, question};
+pub use joining::{
+    Joining, check_coordinator, check_partitions, coordinator_epoch, destination, outside, question,
+};
 pub use record::{Outcome, Partitions, Phase, Record, Transaction};
 pub use request::*;
 pub use service::{TransactionCoordinator, TransactionService};

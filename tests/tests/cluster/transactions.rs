@@ -120,24 +120,35 @@ fn kafkas_tool_prints_transactions_in_kafkas_columns() {
     assert_eq!(rows("kafka-transactions find-hanging --broker-id 1").len(), 1, "only the columns");
 }
 
-#[test]
-fn markers_by_hand_need_a_hanging_transaction_and_a_fitting_epoch() {
+/// An administrator's marker for these partitions of the topic. Returns their error codes.
+fn abort_by_hand(
+    connection: &mut Connection,
+    producer: Producer,
+    coordinator_epoch: i32,
+    partitions: Vec<i32>,
+) -> Vec<i16> {
     use proto_kafka::messages::write_txn_markers_request::{
         WritableTxnMarker, WritableTxnMarkerTopic,
     };
+    let topic = WritableTxnMarkerTopic::default()
+        .with_name(topic_name("t"))
+        .with_partition_indexes(partitions);
+    let marker = WritableTxnMarker::default()
+        .with_producer_id(ProducerId(producer.id))
+        .with_producer_epoch(producer.epoch)
+        .with_coordinator_epoch(coordinator_epoch)
+        .with_topics(vec![topic]);
+    let request = WriteTxnMarkersRequest::default().with_markers(vec![marker]);
+    let response = connection.call(1, &request).expect("a response");
+    response.markers[0].topics[0].partitions.iter().map(|it| it.error_code).collect()
+}
+
+#[test]
+fn markers_by_hand_need_a_hanging_transaction_and_a_fitting_epoch() {
     let (local, mut connection) = with_topic();
     let producer = open(&mut connection, "writer");
-    let mut write = |epoch, partitions: Vec<i32>| -> Vec<i16> {
-        let topic = WritableTxnMarkerTopic::default()
-            .with_name(topic_name("t"))
-            .with_partition_indexes(partitions);
-        let marker = WritableTxnMarker::default()
-            .with_producer_id(ProducerId(producer.id))
-            .with_producer_epoch(epoch)
-            .with_topics(vec![topic]);
-        let request = WriteTxnMarkersRequest::default().with_markers(vec![marker]);
-        let response = connection.call(1, &request).expect("a response");
-        response.markers[0].topics[0].partitions.iter().map(|it| it.error_code).collect()
+    let mut write = |epoch, partitions| {
+        abort_by_hand(&mut connection, Producer { epoch, ..producer }, 0, partitions)
     };
     assert_eq!(write(producer.epoch, vec![0]), [CONCURRENT_TRANSACTIONS], "it has a coordinator");
     local.run(&["topics", "delete", "__transaction_state"]);
@@ -225,6 +236,18 @@ fn the_report_finds_an_aborted_batch_in_the_next_transaction() {
     assert_eq!([producer.write(0, b"aborted"), producer.write(0, b"wanted")], [(0, 1); 2]);
     let evidence = reused_sequence(&local);
     assert!(evidence.starts_with("t/0 acknowledged them with offset 1"), "{evidence}");
+}
+
+#[test]
+fn no_coordinator_is_asked_that_is_older_than_the_last_marker() {
+    let (local, mut connection) = with_topic();
+    let mut older = OlderProducer::new(local.first_broker());
+    // To this broker it is the marker of a successor whose election it has missed.
+    eventually("all coordinators answer", || {
+        (abort_by_hand(&mut connection, older.producer, 1, vec![0]) == [0]).then_some(())
+    });
+    older.begin();
+    assert_eq!(older.write(0, b"x").0, NOT_ENOUGH_REPLICAS);
 }
 
 #[test]

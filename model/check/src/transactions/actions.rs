@@ -1,10 +1,17 @@
 //! The actions of the model, and which of them are possible in a state.
 
-use kraft_model::transaction::{self, Outcome};
+use kraft_model::transaction::{self, Outcome, TransactionVersion};
 
 use super::bounds::{Bits, ID, PARTITIONS};
 use super::config::TransactionModel;
 use super::state::{Phase, State};
+
+/// The coordinator that the sender of a request takes for the present one.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum Asked {
+    Active,
+    Deposed,
+}
 
 /// An event of the modelled transactional id. Producers, partitions and transactions are numbers.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -28,11 +35,13 @@ pub enum Action {
     /// A producer of version one sends AddPartitionsToTxn.
     Add {
         client: u8,
+        asked: Asked,
     },
     /// A record arrives, perhaps late or again.
     Write {
         transaction: u8,
         partition: u8,
+        asked: Asked,
     },
     /// The partition does not wait any longer for the coordinator.
     GiveUp {
@@ -46,6 +55,7 @@ pub enum Action {
     End {
         client: u8,
         outcome: Outcome,
+        asked: Asked,
     },
     /// An EndTxn request arrives again.
     Repeat {
@@ -81,6 +91,23 @@ pub enum Action {
     },
 }
 
+impl Action {
+    pub(super) fn asked(self) -> Asked {
+        match self {
+            Action::Add { asked, .. } | Action::Write { asked, .. } | Action::End { asked, .. } => {
+                asked
+            }
+            _ => Asked::Active,
+        }
+    }
+}
+
+impl State {
+    fn coordinators(&self) -> impl Iterator<Item = Asked> + use<> {
+        [Asked::Active].into_iter().chain(self.deposed.is_some().then_some(Asked::Deposed))
+    }
+}
+
 impl TransactionModel {
     pub(super) fn list_actions(&self, state: &State, all: &mut Vec<Action>) {
         for client in 0..self.clients {
@@ -95,10 +122,14 @@ impl TransactionModel {
             if it.is_sent && (is_last_of_epoch || !it.is_dropped) {
                 let can_arrive =
                     |&partition: &u8| state.left.repeats > 0 || !has(it.acknowledged, partition);
-                let partitions = (0..PARTITIONS as u8).filter(can_arrive);
-                all.extend(partitions.map(|partition| Action::Write { transaction, partition }));
+                for partition in (0..PARTITIONS as u8).filter(can_arrive) {
+                    let write = |asked| Action::Write { transaction, partition, asked };
+                    all.extend(state.coordinators().map(write));
+                }
             }
-            if it.asked.is_some() && is_last_of_epoch {
+            // Each further repetition would only write the same record again (T10).
+            let is_confirmed = self.version == TransactionVersion::One && it.known.is_some();
+            if it.asked.is_some() && is_last_of_epoch && !is_confirmed {
                 all.push(Action::Repeat { transaction });
             }
         }
@@ -144,11 +175,15 @@ impl TransactionModel {
         match it.phase {
             Phase::New => all.push(Action::Start { client }),
             Phase::Ready if state.begun < self.transactions => all.push(Action::Begin { client }),
-            Phase::Adds(_) => all.push(Action::Add { client }),
+            Phase::Adds(_) => {
+                all.extend(state.coordinators().map(|asked| Action::Add { client, asked }))
+            }
             Phase::Writes(transaction) => {
-                all.push(Action::End { client, outcome: Outcome::Abort });
-                if state.transactions[usize::from(transaction)].is_written() {
-                    all.push(Action::End { client, outcome: Outcome::Commit });
+                for asked in state.coordinators() {
+                    all.push(Action::End { client, outcome: Outcome::Abort, asked });
+                    if state.transactions[usize::from(transaction)].is_written() {
+                        all.push(Action::End { client, outcome: Outcome::Commit, asked });
+                    }
                 }
             }
             Phase::Starts | Phase::Ready | Phase::Ends(_) | Phase::Fenced => {}

@@ -1,7 +1,8 @@
 //! The answers of a partition's leader, and the transactions that its log shows.
 
+use kraft_model::ErrorCode;
+use kraft_model::replica::ProducerStanding;
 use kraft_model::transaction::Outcome;
-use kraft_model::{ErrorCode, Offset};
 
 use super::bounds::TRANSACTIONS;
 
@@ -9,9 +10,8 @@ use super::bounds::TRANSACTIONS;
 pub enum Answer {
     /// The request with this number has succeeded or failed.
     Response(u64, Result<(), ErrorCode>),
-    /// The coordinator must first add the partition to this transaction. The producer's last record or marker
-    /// ends here.
-    Join(u8, Offset),
+    /// The coordinator must first add the partition to this transaction.
+    Join(u8, ProducerStanding),
     Violation,
 }
 

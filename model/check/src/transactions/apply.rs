@@ -7,9 +7,9 @@ use kraft_model::replica::{Origin, ProducerStanding};
 use kraft_model::transaction::{
     Add, End, Event, Init, Notice, Outcome, Request, Response, TransactionVersion, hanging,
 };
-use kraft_model::{Epoch, Offset};
+use kraft_model::{Epoch, LeaderEpoch, Offset};
 
-use super::actions::{Action, has};
+use super::actions::{Action, Asked, has};
 use super::answer::Answer;
 use super::bounds::{ID, PARTITIONS, PRODUCER, name, producer};
 use super::config::TransactionModel;
@@ -39,13 +39,14 @@ impl TransactionModel {
             by_hand: None,
             knows_all: !self.is_new,
             open: 0,
+            deposed: None,
             sure: None,
             owner: 0,
             begun: 0,
             left: self.left,
             broken: None,
         };
-        let mut turn = Turn { model: self, state };
+        let mut turn = Turn { model: self, state, asked: Asked::Active };
         turn.run(Event::Lead { epoch: Epoch(0), next: Offset::ZERO });
         turn.start(0);
         turn.commit(turn.state.tail.len());
@@ -61,7 +62,7 @@ impl TransactionModel {
     }
 
     pub(super) fn act(&self, before: &State, action: Action) -> Option<State> {
-        let mut turn = Turn { model: self, state: before.clone() };
+        let mut turn = Turn { model: self, state: before.clone(), asked: action.asked() };
         turn.enact(action)?;
         while turn.state.tail.len() > self.lag {
             turn.commit(1);
@@ -82,8 +83,10 @@ impl Turn<'_> {
             }
             Action::StartAgain { client } => return self.send_init(client),
             Action::Begin { client } => self.begin(client),
-            Action::Add { client } => return self.add(client),
-            Action::Write { transaction, partition } => return self.write(transaction, partition),
+            Action::Add { client, .. } => return self.add(client),
+            Action::Write { transaction, partition, .. } => {
+                return self.write(transaction, partition);
+            }
             Action::GiveUp { partition } => {
                 self.state.left.hurries -= 1;
                 self.state.partitions[usize::from(partition)].asks = None;
@@ -91,7 +94,7 @@ impl Turn<'_> {
             Action::Append { partition } => {
                 return self.append_asked(partition);
             }
-            Action::End { client, outcome } => {
+            Action::End { client, outcome, .. } => {
                 let client = &mut self.state.clients[usize::from(client)];
                 let Phase::Writes(transaction) = client.phase else { return None };
                 client.phase = Phase::Ends(transaction);
@@ -211,8 +214,14 @@ impl Turn<'_> {
     fn join(&mut self, number: u8, partition: u8, standing: ProducerStanding) -> Option<()> {
         let (transaction, at) = (usize::from(number), usize::from(partition));
         let epoch = self.state.transactions[transaction].epoch;
+        let joining = self.model.joining(epoch, at, standing);
+        let coordinator = match self.asked {
+            Asked::Active => self.epoch(),
+            Asked::Deposed => self.epoch() - 1,
+        };
+        joining.check_coordinator(self.model.rules, LeaderEpoch(coordinator)).ok()?;
         let place = &mut self.state.partitions[at];
-        match self.model.joining(epoch, at, standing).request(ID) {
+        match joining.request(ID) {
             None => self.append(number, partition, Origin::Client),
             Some(_) if place.asks.is_some() => None,
             Some(request) => {
@@ -326,10 +335,10 @@ impl Turn<'_> {
                         result,
                     }));
                 }
-                Answer::Join(number, end) => {
+                Answer::Join(number, standing) => {
                     self.state.partitions[usize::from(partition)].waits &= !(1 << number);
                     // The client repeats the request if the partition asks for another one now.
-                    let _ = self.join(number, partition, ProducerStanding { opens: true, end });
+                    let _ = self.join(number, partition, standing);
                 }
                 Answer::Violation => self.state.broken = Some(Broken::Replica),
             }

@@ -40,6 +40,8 @@ pub struct TransactionModel {
     /// Whether a producer that aborts without all acknowledgements keeps its epoch, and uses the same sequence numbers
     /// again, as librdkafka does.
     pub reuses_sequences: bool,
+    /// Whether a coordinator never learns that it has been replaced.
+    pub keeps_deposed: bool,
     pub left: Budget,
     pub reaches: &'static [Witness],
 }
@@ -67,6 +69,7 @@ pub(super) const CALM: TransactionModel = TransactionModel {
     has_offsets: false,
     is_new: false,
     reuses_sequences: false,
+    keeps_deposed: false,
     left: Budget { hurries: 1, ..NOTHING },
     reaches: &[Witness::Committed, Witness::Aborted],
 };
@@ -155,6 +158,24 @@ const OLDER_REUSE: TransactionModel = TransactionModel {
     ..OLDER
 };
 
+/// A replaced coordinator still gets requests about records and offsets.
+const DEPOSED: TransactionModel = TransactionModel {
+    name: "transactions-deposed",
+    transactions: 2,
+    has_offsets: true,
+    keeps_deposed: true,
+    left: Budget { failovers: 1, ..NOTHING },
+    reaches: &[Witness::Committed, Witness::TakenOver],
+    ..CALM
+};
+
+/// The same for clients of version one.
+const OLDER_DEPOSED: TransactionModel = TransactionModel {
+    name: "transactions-older-deposed",
+    version: TransactionVersion::One,
+    ..DEPOSED
+};
+
 /// An administrator aborts a transaction of such a client by hand.
 pub(super) const BY_HAND: TransactionModel = TransactionModel {
     name: "transactions-by-hand",
@@ -219,6 +240,8 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(OLDER, Tier::Quick),
         configuration!(OLDER_ELECTIONS, Tier::Quick),
         configuration!(OLDER_REUSE, Tier::Quick),
+        configuration!(DEPOSED, Tier::Quick),
+        configuration!(OLDER_DEPOSED, Tier::Quick),
         configuration!(BY_HAND, Tier::Quick),
         configuration!(FAILOVERS, Tier::Quick),
         configuration!(LONG, Tier::Full),
@@ -251,6 +274,9 @@ pub fn mutations() -> Vec<Mutation> {
         mutation!(LateAnswerJoins, OLDER),
         mutation!(StaleMarkerCounts, OLDER),
         mutation!(DuplicateAcrossMarker, OLDER_REUSE),
+        mutation!(DeposedRepeatsEnd, OLDER_DEPOSED),
+        mutation!(DeposedRepeatsAdd, OLDER_DEPOSED),
+        mutation!(DeposedVerifies, OLDER_DEPOSED),
         mutation!(AbortKnownTransaction, BY_HAND),
         mutation!(LateRepair, BY_HAND),
         mutation!(GuessLostCommit, BY_HAND),

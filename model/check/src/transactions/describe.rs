@@ -8,7 +8,7 @@ use kraft_model::group::Record;
 use kraft_model::replica::small_log::{SmallKind, SmallRecord};
 use kraft_model::transaction::TransactionVersion;
 
-use super::actions::Action;
+use super::actions::{Action, Asked};
 use super::bounds::ID;
 use super::config::TransactionModel;
 use super::invariants::INVARIANTS;
@@ -52,6 +52,9 @@ impl Checked for TransactionModel {
         if self.reuses_sequences {
             text += ", sequence numbers that are used again after an abort";
         }
+        if self.keeps_deposed {
+            text += ", a replaced coordinator that still answers";
+        }
         if self.is_new {
             text += ", a new partition";
         }
@@ -60,6 +63,9 @@ impl Checked for TransactionModel {
 
     fn describe_step(&self, before: &State, action: &Action, after: &State) -> String {
         let mut text = sentence(before, *action);
+        if action.asked() == Asked::Deposed {
+            text += "; the request to the coordinator goes to the replaced one";
+        }
         let (was, is) = (coordinator(before), coordinator(after));
         if was != is {
             let _ = write!(text, "\ncoordinator: {was} -> {is}");
@@ -101,14 +107,14 @@ fn sentence(state: &State, action: Action) -> String {
         Action::Begin { client } => {
             format!("{} begins transaction {} in both partitions", name(client), state.begun)
         }
-        Action::Add { client } => format!("{} sends AddPartitionsToTxn", name(client)),
-        Action::Write { transaction, partition } => {
+        Action::Add { client, .. } => format!("{} sends AddPartitionsToTxn", name(client)),
+        Action::Write { transaction, partition, .. } => {
             format!("a record of transaction {transaction} arrives at partition {partition}")
         }
         Action::Append { partition } => {
             format!("partition {partition} appends the first record of a transaction")
         }
-        Action::End { client, outcome } => {
+        Action::End { client, outcome, .. } => {
             format!("{} sends EndTxn: {}", name(client), words::outcome(outcome))
         }
         Action::Repeat { transaction } => {

@@ -48,7 +48,7 @@ pub(super) const INVARIANTS: &[Invariant<TransactionModel>] = &[
     (
         KNOWN,
         |_, state| state.transactions.iter().all(|it| it.known.is_none() || it.known == it.decided),
-        "T4, T11: no failover and no late request changes an outcome that the producer knows",
+        "T4, T10, T11: no failover and no late request changes an outcome that the producer knows",
     ),
     (
         KEPT,
@@ -70,7 +70,11 @@ pub(super) const INVARIANTS: &[Invariant<TransactionModel>] = &[
         |_, state| state.broken != Some(Broken::NotJoined),
         "T9: a partition is added before its first record",
     ),
-    (CLOSED, is_known_where_open, "T9, T17: every open transaction gets a marker at some time"),
+    (
+        CLOSED,
+        is_known_where_open,
+        "T9, T17, T21: every open transaction gets a marker at some time",
+    ),
     (MARKED, is_ending, "T14: consumers do not wait for ever for a decided transaction"),
     (
         FENCED,

@@ -10,7 +10,8 @@
 //!
 //! Records, EndTxn requests and markers can arrive at any time after they were sent. The leaders run the
 //! machine of replicas or, in one configuration, that of a group's coordinator, which stores offsets. Other
-//! brokers can take over the coordinator and the partitions, with or without the last records.
+//! brokers can take over the coordinator and the partitions, with or without the last records. In two
+//! configurations the replaced coordinator goes on answering clients and brokers that still take it for the present one.
 //!
 //! Some behaviour is left out, because it adds nothing:
 //!
@@ -53,7 +54,7 @@ mod settles;
 mod state;
 mod turn;
 
-pub use actions::Action;
+pub use actions::{Action, Asked};
 pub use bounds::Budget;
 pub use config::{TransactionModel, configurations, mutations};
 pub use state::State;

@@ -7,7 +7,7 @@ use kraft_model::group::{
     GroupState, OffsetToCommit, Record, Request, Response,
 };
 use kraft_model::replica::small_log::{SmallKind, SmallRecord};
-use kraft_model::replica::{Marker, Origin};
+use kraft_model::replica::{Marker, Origin, ProducerStanding};
 use kraft_model::transaction::Outcome;
 use kraft_model::{Epoch, Offset, TopicId};
 
@@ -98,7 +98,11 @@ impl Offsets {
                 Effect::Reply { id, response } => answers.push(match response {
                     Response::CommitOffsets(result) => Answer::Response(id, result.map(drop)),
                     Response::EndTransaction(result) => Answer::Response(id, result),
-                    Response::JoinTransaction { since } => Answer::Join(id as u8, since),
+                    Response::JoinTransaction { since, coordinator_epoch } => {
+                        let standing =
+                            ProducerStanding { opens: true, end: since, coordinator_epoch };
+                        Answer::Join(id as u8, standing)
+                    }
                     _ => Answer::Response(id, Err(kraft_model::ErrorCode::NotCoordinator)),
                 }),
                 Effect::Violation(_) => answers.push(Answer::Violation),

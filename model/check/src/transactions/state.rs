@@ -15,6 +15,8 @@ use super::partition::Partition;
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct State {
     pub machine: Shared<TransactionCoordinator<Mutated>>,
+    /// Its predecessor, which does not know that it has been replaced, and can commit nothing.
+    pub deposed: Option<Shared<TransactionCoordinator<Mutated>>>,
     /// The uncommitted batches.
     pub tail: Shared<Vec<Batch>>,
     pub partitions: [Partition; PARTITIONS],

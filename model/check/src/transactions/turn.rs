@@ -10,6 +10,7 @@ use kraft_model::transaction::{
 };
 use kraft_model::{Bug, Epoch, ErrorCode, Rules};
 
+use super::actions::Asked;
 use super::bounds::{CLIENTS, ID, PARTITIONS, TRANSACTIONS, name, partitions, producer};
 use super::config::TransactionModel;
 use super::image::{BROKER, COORDINATOR, image};
@@ -19,6 +20,8 @@ use super::state::{Batch, Broken, Client, Phase, Sent, State};
 pub(super) struct Turn<'a> {
     pub model: &'a TransactionModel,
     pub state: State,
+    /// The coordinator that gets the request of this action.
+    pub asked: Asked,
 }
 
 /// A request that waits for its response. There is only one of each kind at a time.
@@ -71,12 +74,30 @@ impl<'a> Turn<'a> {
         let (rules, image) = (self.model.rules, image(self.state.knows_all));
         match check_partitions(rules, image, BROKER, COORDINATOR, &request) {
             Err(error) => self.receive(waiting, Err(error)),
+            Ok(()) if self.asked == Asked::Deposed => self.ask_deposed(waiting, request)?,
             Ok(()) => {
                 self.state.open |= 1 << id;
                 self.run(Event::Request { id, request, entropy: 0 });
             }
         }
         Some(())
+    }
+
+    /// Only a response that waits for no commit arrives. Otherwise the sender gives up.
+    fn ask_deposed(&mut self, waiting: Waiting, request: Request) -> Option<()> {
+        let (mut deposed, mut effects) = ((**self.state.deposed.as_ref()?).clone(), Vec::new());
+        deposed.step(Event::Request { id: waiting.id(), request, entropy: 0 }, &mut effects);
+        let response = effects.into_iter().find_map(|effect| match effect {
+            Effect::Reply { response, .. } => Some(response),
+            _ => None,
+        });
+        self.receive(waiting, response.ok_or(ErrorCode::NotCoordinator));
+        Some(())
+    }
+
+    /// That of the active coordinator.
+    pub(super) fn epoch(&self) -> i32 {
+        (self.model.left.failovers - self.state.left.failovers).into()
     }
 
     pub(super) fn run(&mut self, event: Event) {
@@ -131,7 +152,9 @@ impl<'a> Turn<'a> {
         for Batch { base, records } in committed {
             for record in &records {
                 let before = self.state.machine.committed().get(ID).cloned();
-                if let (Some(before), Some(after)) = (before, &record.transaction) {
+                if let (Some(before), Some(after)) = (before, &record.transaction)
+                    && before != *after
+                {
                     self.state.observe(&before, after);
                 }
             }
@@ -142,6 +165,7 @@ impl<'a> Turn<'a> {
 
     /// Another broker becomes the coordinator. It only has the committed records.
     pub(super) fn fail_over(&mut self, kept: usize) {
+        self.state.deposed = self.model.keeps_deposed.then(|| self.state.machine.clone());
         self.run(Event::LostLeadership);
         self.state.tail.change(|tail| tail.truncate(kept));
         let sure = self.state.machine.committed().clone();
@@ -155,8 +179,7 @@ impl<'a> Turn<'a> {
         let next = state.end();
         self.state.machine = Shared::new(self.model.coordinator());
         self.run(Event::Loaded(Box::new(state)));
-        let epoch = self.model.left.failovers - self.state.left.failovers;
-        self.run(Event::Lead { epoch: Epoch(epoch.into()), next });
+        self.run(Event::Lead { epoch: Epoch(self.epoch()), next });
     }
 }
 

@@ -17,7 +17,7 @@ impl Broker {
             let request = CommitInTransaction { producer, joined, commit };
             match self.ask(Request::CommitInTransaction(request)) {
                 Response::CommitOffsets(result) => return result.map(|_| ()),
-                Response::JoinTransaction { since } if joined.is_none() => {
+                Response::JoinTransaction { since, .. } if joined.is_none() => {
                     joined = Some((since, TransactionVersion::Two));
                 }
                 other => panic!("{other:?}"),
@@ -91,11 +91,11 @@ fn an_answer_of_the_transactions_coordinator_counts_only_until_the_next_marker()
         }))
     };
     let since = Offset(0);
-    assert_eq!(ask(&mut broker, None), Response::JoinTransaction { since });
+    assert_eq!(ask(&mut broker, None), Response::JoinTransaction { since, coordinator_epoch: -1 });
     let before = Producer { epoch: ProducerEpoch(-1), ..PRODUCER };
     broker.end(before, true).expect("a marker that was sent again");
     let late = ask(&mut broker, Some((since, TransactionVersion::One)));
-    assert_eq!(late, Response::JoinTransaction { since: Offset(1) });
+    assert_eq!(late, Response::JoinTransaction { since: Offset(1), coordinator_epoch: 0 });
 }
 
 #[test]

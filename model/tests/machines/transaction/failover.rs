@@ -64,3 +64,21 @@ fn encoding_and_decoding_changes_neither_records_nor_state() {
     let bytes = postcard::to_allocvec(state).expect("bytes");
     assert_eq!(postcard::from_bytes(&bytes).as_ref(), Ok(state));
 }
+
+#[test]
+fn a_repeated_end_of_an_older_client_is_answered_only_after_a_commit() {
+    let mut broker = Broker::new();
+    let producer = broker.init(None).expect("a producer");
+    let (outcome, version) = (Outcome::Commit, TransactionVersion::One);
+    let commit = Request::End(End { id: ID.to_owned(), producer, outcome, version, fresh: None });
+    broker.add(producer, 0).expect("a partition joins");
+    assert_eq!(broker.ask(commit.clone()), Response::End(Ok(producer)));
+    broker.write_markers();
+    let complete = broker.state().clone();
+    assert_eq!(broker.ask(commit.clone()), Response::End(Ok(producer)));
+    assert_eq!(*broker.state(), complete);
+    broker.is_stuck = true;
+    let repeated = broker.send(commit);
+    broker.fail_over();
+    assert_eq!(broker.response(repeated), Some(Response::NotCoordinator));
+}

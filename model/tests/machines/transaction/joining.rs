@@ -4,7 +4,8 @@ use super::*;
 use kraft_model::replica::{Origin, ProducerStanding};
 use kraft_model::transaction::Joining;
 
-const NEW: ProducerStanding = ProducerStanding { opens: true, end: Offset(4) };
+const NEW: ProducerStanding =
+    ProducerStanding { opens: true, end: Offset(4), coordinator_epoch: -1 };
 
 fn name(number: i32) -> Option<(String, i32)> {
     Some(("orders".to_owned(), number))
@@ -13,7 +14,7 @@ fn name(number: i32) -> Option<(String, i32)> {
 #[test]
 fn only_batches_that_open_a_transaction_wait_for_the_coordinator() {
     let owner = producer(7, 1);
-    let open = ProducerStanding { opens: false, end: Offset(9) };
+    let open = ProducerStanding { opens: false, end: Offset(9), ..NEW };
     let mut joining = Joining::new(TransactionVersion::Two);
     assert_eq!(joining.add(0, owner, name(0), open), Ok(()));
     assert_eq!(joining.request(ID), None);

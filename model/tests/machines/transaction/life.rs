@@ -11,7 +11,11 @@ fn a_transaction_is_complete_when_all_partitions_have_their_markers() {
     assert_eq!(broker.add(first, 1), Ok(()));
     let written = broker.log.len();
     assert_eq!(broker.add(first, 1), Ok(()), "it is there already");
-    assert_eq!(broker.log.len(), written);
+    assert_eq!(
+        broker.log[written..],
+        broker.log[written - 1..written],
+        "T10: the same record again"
+    );
     assert_eq!(broker.end(first, Outcome::Commit), Ok(producer(1_001, 1)));
     let [(marker, joined)] = &broker.markers[..] else { panic!("{:?}", broker.markers) };
     assert_eq!((marker.producer, marker.outcome), (producer(1_001, 1), Outcome::Commit));

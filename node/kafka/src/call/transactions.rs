@@ -6,9 +6,9 @@ use kraft_model::group::{self, CommitInTransaction, CommitOffsets, OFFSETS_TOPIC
 use kraft_model::replica::{Marker, ProducerEntry};
 use kraft_model::transaction::{
     Add, End, Init, Joining, Partitions, Producer, Request, Response, Transaction,
-    TransactionState, TransactionVersion, outside, question,
+    TransactionState, TransactionVersion, check_coordinator, coordinator_epoch, outside, question,
 };
-use kraft_model::{ErrorCode, TopicPartition};
+use kraft_model::{ErrorCode, Shipped, TopicPartition};
 use kraft_records::RecordBatch;
 
 use super::Call;
@@ -144,9 +144,12 @@ impl Call {
             refused[index] = added.err();
         }
         let Some(request) = joining.request(&id) else { return refused };
-        for (index, origin) in
-            joining.origins(backend.transaction_anywhere(&self.requester(), &id, request).await)
-        {
+        let asked = coordinator_epoch(&backend.image(), &id);
+        let response = match joining.check_coordinator(Shipped, asked) {
+            Ok(()) => backend.transaction_anywhere(&self.requester(), &id, request).await,
+            Err(error) => Err(error),
+        };
+        for (index, origin) in joining.origins(response) {
             match origin {
                 Ok(origin) => {
                     let item = &mut items[index];
@@ -175,10 +178,16 @@ impl Call {
             let request = group::Request::CommitInTransaction(commit);
             match self.observed_group(at, request).await? {
                 group::Response::CommitOffsets(results) => return results,
-                group::Response::JoinTransaction { since } => {
+                group::Response::JoinTransaction { since, coordinator_epoch: marked } => {
                     let partitions = Partitions::from([(OFFSETS_TOPIC.to_owned(), at.partition)]);
                     let add = Add { id: (*id).to_owned(), producer, partitions };
                     let backend = &self.context.backend;
+                    check_coordinator(
+                        Shipped,
+                        version,
+                        coordinator_epoch(&backend.image(), &id),
+                        marked,
+                    )?;
                     let response = backend
                         .transaction_anywhere(&self.requester(), &id, question(add, version))
                         .await;

@@ -22,7 +22,11 @@ pub(super) fn produce(
     producer: Producer,
     version: TransactionVersion,
 ) -> Responses {
-    let standing = |index: usize| ProducerStanding { opens: index != 2, end: Offset(index as i64) };
+    let standing = |index: usize| ProducerStanding {
+        opens: index != 2,
+        end: Offset(index as i64),
+        coordinator_epoch: -1,
+    };
     let other = Producer { epoch: ProducerEpoch(producer.epoch.0 ^ 1), ..producer };
     let elsewhere = || Some(("other".to_owned(), 0));
     let mut joining = Joining::new(version);

@@ -175,9 +175,13 @@ impl Turn<'_> {
     ) -> Results {
         let mut response =
             self.ask_groups(in_transaction(producer, Origin::Client, commit.clone()));
-        if let Some(Response::JoinTransaction { since }) = response {
-            let origin =
-                self.join(id, producer, OFFSETS, ProducerStanding { opens: true, end: since });
+        if let Some(Response::JoinTransaction { since, coordinator_epoch }) = response {
+            let origin = self.join(
+                id,
+                producer,
+                OFFSETS,
+                ProducerStanding { opens: true, end: since, coordinator_epoch },
+            );
             let origin = origin.ok_or(ErrorCode::TransactionAbortable)?;
             response = self.ask_groups(in_transaction(producer, origin, commit));
         }

@@ -303,7 +303,9 @@ impl Backend for FakeBackend {
         _: Option<i32>,
     ) -> LocalBoxFuture<'_, Result<ProducerStanding, ErrorCode>> {
         self.reach("producer");
-        Box::pin(async { Ok(ProducerStanding { opens: true, end: Offset(0) }) })
+        Box::pin(async {
+            Ok(ProducerStanding { opens: true, end: Offset(0), coordinator_epoch: -1 })
+        })
     }
 
     fn write_marker(

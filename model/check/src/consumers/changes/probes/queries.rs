@@ -72,7 +72,7 @@ impl Turn<'_> {
         let mut request = CommitInTransaction { producer, joined: None, commit };
         let mut broker = self.state.broker.clone();
         let mut response = broker.ask(Request::CommitInTransaction(request.clone()))?.0;
-        if let Response::JoinTransaction { since } = response {
+        if let Response::JoinTransaction { since, .. } = response {
             request.joined = Some((since, TransactionVersion::Two));
             response = broker.ask(Request::CommitInTransaction(request))?.0;
         }
