@@ -359,6 +359,8 @@ bugs! {
     AbortKnownTransaction = "abort-known-transaction",
     /// T19: a marker by hand is refused if the producer has written since the coordinators were asked.
     LateRepair = "late-repair",
+    /// T19: a marker by hand is refused unless the controller confirms who the coordinators are.
+    DeposedAbandons = "deposed-abandons",
     /// T34: only a commit of transaction version 2 shows the outcome of all records of an epoch.
     GuessLostCommit = "guess-lost-commit",
     /// W1, W2: a node uses the cluster's time, and believes no stored time in the future.

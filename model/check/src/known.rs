@@ -20,13 +20,6 @@ const ALL: &[KnownViolation] = &[
         case: "only a broker of release 61297757 or earlier has the later part of a hole",
         models: &["damage-repair", "damage-repair-compacted"],
     },
-    KnownViolation {
-        rule: "T19",
-        invariant: "a transaction has the same outcome in all partitions",
-        case: "an administrator writes a marker while neither the partition's leader nor a replaced coordinator \
-               knows of that coordinator's successor",
-        models: &["transactions-by-hand"],
-    },
 ];
 
 /// The known violations beyond the bounds of the model with this name.

@@ -22,6 +22,19 @@ pub fn will_end(
         && !rules.injects(Bug::AbortKnownTransaction)
 }
 
+/// T19: whether the coordinators that a broker knows may be asked. A replaced one does not know the latest transactions,
+/// so the controller must have confirmed their epochs (K9).
+///
+/// # Errors
+///
+/// COORDINATOR_NOT_AVAILABLE if it has not.
+pub fn check_coordinators(rules: impl Rules, are_confirmed: bool) -> Result<(), ErrorCode> {
+    if !are_confirmed && !rules.injects(Bug::DeposedAbandons) {
+        return Err(ErrorCode::CoordinatorNotAvailable);
+    }
+    Ok(())
+}
+
 /// T19: whether an administrator may end a transaction, by the responses of all coordinators to the question
 /// whether they will. `None` means that a coordinator has not responded.
 ///

@@ -258,7 +258,8 @@ impl Backend for BrokerBackend {
         producer: Producer,
         marker: Marker,
     ) -> LocalBoxFuture<'_, Result<(), ErrorCode>> {
-        Box::pin(self.transactions.write_marker(partition, producer, marker))
+        let (controller, epoch) = (&self.controller, *self.broker_epoch.borrow());
+        Box::pin(self.transactions.write_marker(partition, producer, marker, controller, epoch))
     }
 
     fn producer_id(&self) -> LocalBoxFuture<'_, Result<i64, ErrorCode>> {

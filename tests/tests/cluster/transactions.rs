@@ -14,6 +14,7 @@ use proto_kafka::messages::{
 use proto_kafka::protocol::StrBytes;
 
 const CONCURRENT_TRANSACTIONS: i16 = 51;
+const COORDINATOR_NOT_AVAILABLE: i16 = 15;
 const INVALID_PRODUCER_EPOCH: i16 = 47;
 const NOT_ENOUGH_REPLICAS: i16 = 19;
 const UNKNOWN_PRODUCER_ID: i16 = 59;
@@ -154,6 +155,17 @@ fn markers_by_hand_need_a_hanging_transaction_and_a_fitting_epoch() {
     local.run(&["topics", "delete", "__transaction_state"]);
     assert_eq!(write(producer.epoch + 1, vec![0, 9]), [0, UNKNOWN_TOPIC_OR_PARTITION]);
     assert_eq!(write(producer.epoch, vec![0]), [INVALID_PRODUCER_EPOCH], "it is fenced");
+}
+
+#[test]
+fn a_marker_by_hand_needs_the_controller() {
+    let local = Local::up(&["--controllers", "1", "--brokers", "1", "--topic", "t"]);
+    let mut connection = Connection::open(local.first_broker()).expect("it accepts clients");
+    let producer = own(&mut connection, "writer");
+    let mut abort = || abort_by_hand(&mut connection, producer, 0, vec![0]);
+    eventually("all coordinators answer", || (abort() == [0]).then_some(()));
+    local.run(&["pause", "1"]);
+    assert_eq!(abort(), [COORDINATOR_NOT_AVAILABLE], "the coordinators may have been replaced");
 }
 
 /// A producer of transaction version 1, request by request.

@@ -68,7 +68,9 @@ pub enum Action {
         stays: bool,
     },
     /// An administrator sends an abort marker to the first partition, whose leader asks the coordinator.
-    AskByHand,
+    AskByHand {
+        asked: Asked,
+    },
     /// The leader appends that marker.
     MarkByHand,
     /// The other replica fetches all records of the partition, which commits them.
@@ -94,9 +96,10 @@ pub enum Action {
 impl Action {
     pub(super) fn asked(self) -> Asked {
         match self {
-            Action::Add { asked, .. } | Action::Write { asked, .. } | Action::End { asked, .. } => {
-                asked
-            }
+            Action::AskByHand { asked }
+            | Action::Add { asked, .. }
+            | Action::Write { asked, .. }
+            | Action::End { asked, .. } => asked,
             _ => Asked::Active,
         }
     }
@@ -158,7 +161,7 @@ impl TransactionModel {
         if state.by_hand.is_some() {
             all.push(Action::MarkByHand);
         } else if state.left.by_hand > 0 {
-            all.push(Action::AskByHand);
+            all.extend(state.coordinators().map(|asked| Action::AskByHand { asked }));
         }
         self.list_coordinator(state, all);
     }

@@ -107,7 +107,7 @@ impl Turn<'_> {
             Action::Mark { marker, partition, stays } => {
                 return self.mark(marker, partition, stays);
             }
-            Action::AskByHand => return self.ask_by_hand(),
+            Action::AskByHand { .. } => return self.ask_by_hand(),
             Action::MarkByHand => return self.mark_by_hand(),
             Action::Replicate { partition } => {
                 let leader = &mut self.state.partitions[usize::from(partition)].leader;
@@ -282,7 +282,11 @@ impl Turn<'_> {
     }
 
     fn ask_by_hand(&mut self) -> Option<()> {
-        let known = self.state.machine.committed();
+        hanging::check_coordinators(self.model.rules, self.asked == Asked::Active).ok()?;
+        let known = match self.asked {
+            Asked::Active => self.state.machine.committed(),
+            Asked::Deposed => self.state.deposed.as_ref()?.committed(),
+        };
         let will_end = hanging::will_end(self.model.rules, known, PRODUCER, &name(0));
         hanging::check_abandoned([Some(Response::WillEnd(will_end))]).ok()?;
         let epoch = self.state.clients[0].epoch;

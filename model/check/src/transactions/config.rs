@@ -158,21 +158,22 @@ const OLDER_REUSE: TransactionModel = TransactionModel {
     ..OLDER
 };
 
-/// A replaced coordinator still gets requests about records and offsets.
+/// A replaced coordinator still gets requests about records and a marker by hand.
 const DEPOSED: TransactionModel = TransactionModel {
     name: "transactions-deposed",
     transactions: 2,
-    has_offsets: true,
+    is_prompt: true,
     keeps_deposed: true,
-    left: Budget { failovers: 1, ..NOTHING },
+    left: Budget { failovers: 1, by_hand: 1, ..NOTHING },
     reaches: &[Witness::Committed, Witness::TakenOver],
     ..CALM
 };
 
-/// The same for clients of version one.
+/// The same for clients of version one, which also commit offsets.
 const OLDER_DEPOSED: TransactionModel = TransactionModel {
     name: "transactions-older-deposed",
     version: TransactionVersion::One,
+    has_offsets: true,
     ..DEPOSED
 };
 
@@ -279,6 +280,7 @@ pub fn mutations() -> Vec<Mutation> {
         mutation!(DeposedVerifies, OLDER_DEPOSED),
         mutation!(AbortKnownTransaction, BY_HAND),
         mutation!(LateRepair, BY_HAND),
+        mutation!(DeposedAbandons, DEPOSED),
         mutation!(GuessLostCommit, BY_HAND),
     ];
     races.into_iter().chain(forgotten::mutations()).chain(mirror::mutations()).collect()

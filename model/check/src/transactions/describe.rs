@@ -126,7 +126,9 @@ fn sentence(state: &State, action: Action) -> String {
             let again = if stays { ", and will arrive again" } else { "" };
             format!("a marker arrives at partition {partition}{again}: {outcome}, epoch {epoch}")
         }
-        Action::AskByHand => "an administrator sends an abort marker to partition 0".to_owned(),
+        Action::AskByHand { .. } => {
+            "an administrator sends an abort marker to partition 0".to_owned()
+        }
         Action::MarkByHand => "partition 0 handles the marker of the administrator".to_owned(),
         Action::Replicate { partition } => format!("partition {partition} commits its records"),
         Action::Elect { partition, kept } => {

@@ -4,7 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kraft_base::limits::fair_queue::Requester;
+use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::Image;
+use kraft_model::metadata::confirmation::LeaderEpochs;
 use kraft_model::replica::{Marker, Origin};
 use kraft_model::transaction::{Producer, TRANSACTIONS_TOPIC, partition_of};
 use kraft_model::{ErrorCode, NodeId, TopicPartition, group};
@@ -65,6 +67,18 @@ impl Brokers {
         partitions
             .map(|(&partition, it)| (TopicPartition { topic: topic.id, partition }, it.leader))
             .collect()
+    }
+
+    /// The leader epochs of these partitions.
+    pub(super) fn coordinator_epochs(&self) -> LeaderEpochs {
+        let image = self.images.borrow();
+        let Some(topic) = image.topic_named(TRANSACTIONS_TOPIC) else { return LeaderEpochs::new() };
+        let partitions = topic.partitions.iter();
+        partitions
+            .map(|(&partition, it)| {
+                (TopicPartition { topic: topic.id, partition }, it.leader_epoch)
+            })
+            .collect_by_insert()
     }
 
     /// The number of those that this broker leads.

@@ -3,10 +3,12 @@
 use std::collections::BTreeSet;
 
 use futures_util::future::join_all;
+use kraft_base::controller_requests::confirm_leader_epochs;
+use kraft_controller::client::ControllerClient;
 use kraft_model::collect::CollectByInsert;
 use kraft_model::replica::{Marker, Origin, ProducerEntry};
 use kraft_model::transaction::{Producer, Request, Response, hanging};
-use kraft_model::{ErrorCode, ProducerId, TopicPartition};
+use kraft_model::{BrokerEpoch, ErrorCode, ProducerId, Shipped, TopicPartition};
 use tokio::time::timeout;
 
 use super::brokers::QUESTION_TIME;
@@ -21,19 +23,25 @@ impl TransactionCoordinators {
     /// # Errors
     ///
     /// CONCURRENT_TRANSACTIONS if a coordinator still has to end the transaction, COORDINATOR_NOT_AVAILABLE if one
-    /// does not answer, and those of the partition.
+    /// does not answer or may have been replaced, and those of the partition.
     pub async fn write_marker(
         &self,
         partition: TopicPartition,
         producer: Producer,
         marker: Marker,
+        controller: &ControllerClient,
+        broker_epoch: BrokerEpoch,
     ) -> Result<(), ErrorCode> {
         let since = self.brokers.partitions.producer(partition, producer, None).await?.end;
+        let known = self.brokers.coordinator_epochs();
+        let question = confirm_leader_epochs(self.brokers.me, broker_epoch, &known);
+        let are_confirmed = controller.call(question, QUESTION_TIME).await.unwrap_or(false);
+        hanging::check_coordinators(Shipped, are_confirmed)?;
         self.check_abandoned(partition, producer.id).await?;
         self.brokers.write_one(partition, producer, marker, Origin::Repair { since }).await
     }
 
-    /// T19: succeeds if no coordinator will send a marker of this producer to the partition.
+    /// T19: succeeds if no coordinator that this broker knows will send a marker of this producer to the partition.
     ///
     /// # Errors
     ///
