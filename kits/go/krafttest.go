@@ -59,7 +59,7 @@ func Seed(seed uint64) Option { return Option{"--seed", fmt.Sprint(seed)} }
 // Strict fails the test at its end if the report has a finding other than a note.
 func Strict() Option { return Option{"--strict"} }
 
-// Allow makes findings of this kind notes, such as "weak-acks".
+// Allow makes findings of this kind notes, such as "weak-acks". With "acknowledged-loss" the test may lose records.
 func Allow(kind string) Option { return Option{"--allow", kind} }
 
 // Secure encrypts all connections, and accepts only clients with Properties or ClientConfig.
@@ -254,9 +254,7 @@ func (c *Cluster) Wait(topics ...string) { c.t.Helper(); c.Run(append([]string{"
 // Verify fails the test if an acknowledged record is lost, or another guarantee is broken.
 func (c *Cluster) Verify() {
 	c.t.Helper()
-	// Logs of nodes that were just killed cannot be checked yet.
-	c.Run("wait", "--led")
-	c.Run("status", "--verify")
+	c.Run(append([]string{"status", "--verify"}, c.verdict.allow...)...)
 }
 
 func binary() string {

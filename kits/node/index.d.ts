@@ -35,7 +35,7 @@ export interface Options {
   schemas?: Record<string, string>
   /** Chooses the order of the faults of `chaos`. */
   seed?: number
-  /** Kinds of findings that become notes, such as 'weak-acks'. */
+  /** Kinds of findings that become notes, such as 'weak-acks'. With 'acknowledged-loss' the test may lose records. */
   allow?: string[]
   /** TLS and logins. Clients connect with `properties` or `clientConfig`. */
   secure?: boolean

@@ -47,7 +47,8 @@ class Kafka {
    * fixture: a file of `save`, or a directory of TOPIC.jsonl files. report: observe the clients, for `findings`.
    * chaos: break the cluster where the clients work. strict: `stop` fails for a finding other than a note.
    * schemas: for each subject a file, which is registered at the start. seed: the order of the chaos's faults.
-   * allow: kinds of findings that become notes. secure: TLS and logins, see `properties`. arguments: more of `kraft up`.
+   * allow: kinds of findings that become notes, and 'acknowledged-loss' if the test loses records on purpose.
+   * secure: TLS and logins, see `properties`. arguments: more of `kraft up`.
    */
   static async start(wanted = {}) {
     const {
@@ -269,11 +270,7 @@ class Kafka {
   wait(...topics) { return this.run('wait', ...topics) }
 
   /** Fails if an acknowledged record is lost, or another guarantee is broken. */
-  async verify() {
-    // Logs of nodes that were just killed cannot be checked yet.
-    await this.run('wait', '--led')
-    await this.run('status', '--verify')
-  }
+  async verify() { await this.run('status', '--verify', ...this.#allow) }
 
   /** Ends all faults, starts the nodes that are down, and waits until all replicas are in sync. */
   async restore() { await this.run('heal', '--all') }

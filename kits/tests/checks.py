@@ -103,11 +103,6 @@ def write_twice(it: Inspector) -> None:
     it.run("produce prices --key-separator :", "k:old\nk:new\n")
 
 
-def lose_a_record(it: Inspector) -> None:
-    it.run("produce orders --partition 0", "paid")
-    os.truncate(it.dir / "node-1/data/orders-0/00000000000000000000.log", 0)
-
-
 def await_a_fault(it: Inspector) -> None:
     def has_come() -> bool:
         status = it.ask("status")
@@ -127,7 +122,7 @@ CHECKS: dict[str, Callable[[Inspector], object]] = {
     "a group reads": lambda it: (it.run("produce orders", "one"), it.read("orders --group billing")),
     "a weak write": lambda it: it.run("produce orders --acks 1", "hasty"),
     "a key is written twice": write_twice,
-    "a record is lost": lose_a_record,
+    "a safe write": lambda it: it.run("produce orders --partition 0", "paid"),
     "a fault comes": await_a_fault,
     "a node is away for a second": lambda it: (it.run("kill 3 --stay-down"), Timer(1, it.run, ["restart 3"]).start()),
     "an outage": lambda it: it.run(f"kill --stay-down {' '.join(map(str, it.processes()))}"),
@@ -171,5 +166,6 @@ CHECKS: dict[str, Callable[[Inspector], object]] = {
     "any command": lambda it: it.has_returned("orders", "stock"),
     "findings": lambda it: it.has_returned("weak-acks", "set acks=all"),
     "diagnosis": lambda it: it.has_returned("weak-acks", " 1 | INFO"),
+    "verify now": is_whole,
     "conclude now": is_whole,
 }

@@ -103,6 +103,4 @@ class KraftUp(Cluster):
 
     def verify(self) -> None:
         """Fails if an acknowledged record is lost, or another guarantee is broken."""
-        # The logs of nodes that were just killed cannot be checked yet.
-        self.kraft("wait", "--led")
         self.kraft("status", "--verify")

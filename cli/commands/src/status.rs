@@ -13,7 +13,8 @@ use kraft_local::verify::{ClusterRef, verify};
 use kraft_output::{Failure, OutputArgs, duration, line, notice, or_dash, table, visible};
 use kraft_storage::Depth;
 
-use crate::{logs, report};
+use crate::logs;
+use crate::report::{self, Allowed, allowed};
 use kraft_local::chaos::{self, Schedule};
 use properties::Dialect;
 
@@ -27,23 +28,26 @@ use properties::Dialect;
 /// causes: [{kind, node, what, next}], verify}. 'causes' says why the cluster is unavailable.
 /// 'state' is running, paused, down, restarting, or held (after 'kraft kill --stay-down');
 /// 'network' is null, or says what 'kraft cut' and 'slow' have done.
-/// With --verify, 'verify' is {high_watermark, invariants: [{about, invariant, checked, of, verdict,
+/// With --verify, 'verify' is {acknowledged: {records, lost: [{topic, partition, offsets: [{first, last}]}],
+/// loss_allowed}, high_watermark, invariants: [{about, invariant, checked, of, verdict,
 /// violations, more}], not_checked: [{why, what}]}; 'verdict' is holds, violated or
 /// nothing-to-check.
 #[derive(Debug, clap::Args)]
+#[command(group = clap::ArgGroup::new("verification").multiple(true))]
 pub struct StatusArgs {
-    /// Check the invariants of 'kraft check' on the nodes' logs. The exit code is 3 if one is
-    /// violated
+    /// Check that no record is lost that was acknowledged with acks=all, and that the replicas agree. The exit code
+    /// is 3 for a violation, and 1 if something cannot be checked
     ///
-    /// Reads the directories of all nodes, and requests the high watermarks from those that run.
-    /// Changes nothing. Checks the whole metadata log, and the header of every batch below the high
-    /// watermark on all electable replicas of each partition. The table has the number of checks
-    /// for each invariant, followed by everything that could not be checked, with the reason.
-    #[arg(long)]
+    /// Compares the logs with the brokers' ledger of acknowledgements, and checks the invariants of 'kraft check' on
+    /// them. Waits up to 30 s for nodes and partitions that recover from a fault. Changes nothing.
+    #[arg(long, group = "verification")]
     verify: bool,
-    /// As --verify, and also check the checksum of every record batch
-    #[arg(long)]
+    /// As --verify, and also check the checksum of every record batch on every electable replica
+    #[arg(long, group = "verification")]
     verify_checksums: bool,
+    /// With acknowledged-loss, --verify names lost records, but does not fail for them. The kinds of 'kraft report' have no effect here
+    #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = allowed(), hide_possible_values = true, requires = "verification")]
+    allow: Vec<Allowed>,
     /// For a failed test: add each node's last log lines and the findings, always as text. Ends the chaos, to list its faults
     #[arg(long, conflicts_with_all = ["verify", "verify_checksums"])]
     diagnose: bool,
@@ -84,13 +88,12 @@ pub fn run(args: &StatusArgs) -> Result<(), Failure> {
     if args.verify || args.verify_checksums {
         let local = ClusterRef { dir: &args.dir.dir, cluster: &cluster };
         let depth = if args.verify_checksums { Depth::Checksums } else { Depth::Headers };
-        status.verify = Some(block_on(verify(local, depth))?);
+        let allows_loss = args.allow.contains(&Allowed::AcknowledgedLoss);
+        status.verify = Some(block_on(verify(local, depth))?.allowing_loss(allows_loss));
     }
-    args.output.answer(&status, status_text)?;
-    match status.verify {
-        Some(report) if report.is_violated() => Err(Failure::Violation),
-        _ => Ok(()),
-    }
+    let printed = args.output.answer(&status, status_text);
+    // A reader that has gone, as `head` does, must not turn a violation into a success.
+    status.verify.map_or(Ok(()), |report| report.outcome()).and(printed)
 }
 
 fn print_evidence(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
@@ -121,7 +124,7 @@ fn status_text(status: &ClusterStatus) -> String {
         bootstrap => format!("at {bootstrap}"),
     };
     let table = node_table(status);
-    let verified = status.verify.as_ref().map(|report| format!("\n{}", report.text()));
+    let verified = status.verify.as_ref().map(|report| format!("\n{}\n", report.text()));
     let verified = verified.unwrap_or_default();
     let page = status.page.as_ref().map(|page| format!("\nlive page: {page}")).unwrap_or_default();
     let health = partitions_text(status).map(|text| format!("\n{text}\n")).unwrap_or_default();

@@ -7,6 +7,7 @@ use kraft_check::durability::{
     Action, Expectation, FaultKind, RuleSet, Settings, Story, StoryStep,
 };
 use kraft_local::cluster::Accident;
+use kraft_model::replica::Acks;
 use kraft_output::Failure;
 
 use crate::stage::{PATIENCE, Stage};
@@ -136,9 +137,22 @@ impl Player<'_> {
             Some("") => "a consumer reads nothing".to_owned(),
             Some(records) => format!("a consumer reads only {records}"),
         };
+        let verified = self.show_verdict().await?;
         Ok(format!(
-            "With all brokers back, {consumer}, and no replica has record {lost}: it is gone."
+            "With all brokers back, {consumer}, and no replica has record {lost}: it is gone. {verified}"
         ))
+    }
+
+    /// `--verify` must notice the loss if the record had `acks=all`, and only then.
+    async fn show_verdict(&self) -> Result<String, Failure> {
+        let report = self.stage.verify().await?;
+        match (self.settings.acks, report.acknowledged.lost.first()) {
+            (Acks::All, Some(loss)) => Ok(format!("--verify fails: {}.", loss.text())),
+            (Acks::Leader | Acks::None, None) if report.outcome().is_ok() => {
+                Ok("--verify passes, because it checks only records with acks=all.".to_owned())
+            }
+            _ => Err(Failure::new(format!("--verify has a wrong verdict: {}", report.text()))),
+        }
     }
 
     async fn wait_for(

@@ -14,6 +14,7 @@ use kraft_local::cluster::{
     kill, not_running, order,
 };
 use kraft_local::program::this_binary;
+use kraft_local::verify::{ClusterRef, Report, verify};
 use kraft_model::NodeId;
 use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION};
 use kraft_model::replica::Acks;
@@ -187,6 +188,12 @@ impl Stage<'_> {
             records.extend(consumer.next().await.doing(failed)?.batches.iter().map(names_in));
         }
         Ok(records)
+    }
+
+    /// What `kraft status --verify` finds.
+    pub(crate) async fn verify(&self) -> Result<Report, Failure> {
+        let Ephemeral { dir, cluster, .. } = &self.running;
+        verify(ClusterRef { dir, cluster }, Default::default()).await
     }
 
     /// The names of the records in a replica's segments. The broker may create, write or delete one at this moment.

@@ -59,7 +59,8 @@ class Kafka:
         fixture: a file of `save`, or a directory of TOPIC.jsonl files. report: observe the clients, for `findings`.
         chaos: break the cluster where the clients work, until `conclude`. strict: `conclude` fails for a finding.
         schemas: for each subject a file, which is registered at the start. seed: the order of the chaos's faults.
-        allow: kinds of findings that become notes. secure: TLS and logins, see `properties`. arguments: more of `kraft up`.
+        allow: kinds of findings that become notes, and "acknowledged-loss" if the test loses records on purpose.
+        secure: TLS and logins, see `properties`. arguments: more of `kraft up`.
         apply: a file of `kraft export`, with topics, ACLs and quotas."""
         arguments = _listed(arguments)
         if combined is not None:
@@ -209,8 +210,7 @@ class Kafka:
 
     def verify(self):
         """Fails if an acknowledged record is lost, or another guarantee is broken."""
-        self.run("wait", "--led")  # logs of nodes that were just killed cannot be checked yet
-        self.run("status", "--verify")
+        self.run("status", "--verify", *self._allow)
 
     def restore(self) -> None:
         """Ends all faults, starts the nodes that are down, and waits until all replicas are in sync."""

@@ -324,9 +324,7 @@ impl Kafka {
     /// Fails if an acknowledged record is lost, or another guarantee is broken.
     #[track_caller]
     pub fn verify(&self) {
-        // Logs of nodes that were just killed cannot be checked yet.
-        self.run(&["wait", "--led"]);
-        self.run(&["status", "--verify"]);
+        self.run(&followed_by(&["status", "--verify"], &self.allow));
     }
 }
 

@@ -22,6 +22,7 @@ impl Kafka {
     /// With more arguments of `kraft up`, such as `--topic orders:3` or `--set log.flush=before-ack`.
     /// `--chaos` breaks the cluster where the clients work. With `--strict`, the test fails at its end
     /// for a finding other than a note. `--allow KIND` makes a kind a note.
+    /// With `--allow acknowledged-loss` the test may lose records.
     ///
     /// # Panics
     ///

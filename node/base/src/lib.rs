@@ -12,6 +12,7 @@ pub mod coordinators;
 pub mod failed_logins;
 pub mod faults;
 pub mod http;
+pub mod ledger;
 pub mod limits;
 pub mod loggers;
 pub mod mailbox;

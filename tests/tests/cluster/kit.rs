@@ -84,6 +84,15 @@ fn a_lost_record_fails_the_test() {
 }
 
 #[test]
+fn a_test_may_lose_records_on_purpose() {
+    let kafka = kafka(&["--combined", "1", "--topic", "orders:1", "--allow", "acknowledged-loss"]);
+    write(&kafka, &["orders"], "paid\n");
+    kafka.power_failure(&[Which::Node(1)]);
+    kafka.verify();
+    assert_eq!(read(&kafka, &["orders"]), "");
+}
+
+#[test]
 fn new_nodes_replace_all_nodes_of_a_cluster() {
     for options in [&[][..], &["--secure"]] {
         let mut kafka = kafka(&[&["--combined", "1", "--topic", "orders:2"], options].concat());

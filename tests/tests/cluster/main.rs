@@ -1,6 +1,7 @@
 //! Clusters of real processes that are used, killed, paused, cut off and damaged. One program, because
 //! such tests mostly wait, and cargo runs one program at a time.
 
+mod acknowledged;
 mod admin_apply;
 mod admin_changes;
 mod admin_deleting;

@@ -29,7 +29,8 @@ pub struct HealArgs {
     /// Also start the nodes killed with --stay-down, and wait until all replicas are in sync
     #[arg(long)]
     all: bool,
-    /// Also start the nodes killed with --stay-down, and check that no acknowledged record is lost. The exit code is 3 if one is
+    /// Also start the nodes killed with --stay-down, and check that no acknowledged record is lost. The exit code is 3 if one
+    /// is, and 1 if that cannot be checked
     #[arg(long)]
     verify: bool,
     #[command(flatten)]
@@ -61,18 +62,28 @@ pub fn heal(args: &HealArgs) -> Result<(), Failure> {
 
 async fn recover(args: &HealArgs, cluster: &Cluster) -> Result<(), Failure> {
     let dir = &args.dir.dir;
-    // Logs of nodes that were just killed cannot be checked before they have leaders.
-    if (args.all || args.verify) && cluster.brokers().next().is_some() {
-        wait::settle(&args.dir.client()?, Some(dir), &[], !args.all, RECOVERY).await?;
-    }
+    let allows_loss = args.verdict.allows_loss();
+    let in_sync = if args.all { settle(args, cluster).await } else { Ok(()) };
+    // A loss can leave a partition without a leader. It is then the more important failure.
     if args.verify {
-        let verified = verify(ClusterRef { dir, cluster }, Depth::Headers).await?;
-        if verified.is_violated() {
-            drop(line(verified.text().trim_end()));
-            return Err(Failure::Violation);
+        let report = verify(ClusterRef { dir, cluster }, Depth::Headers).await?;
+        let report = report.allowing_loss(allows_loss);
+        // A reader that has gone must not end the checks.
+        drop(line(&report.text()));
+        report.outcome()?;
+        if !args.all && !allows_loss {
+            settle(args, cluster).await?;
         }
     }
-    Ok(())
+    in_sync
+}
+
+/// Waits for leaders, and with `--all` for all replicas.
+async fn settle(args: &HealArgs, cluster: &Cluster) -> Result<(), Failure> {
+    if cluster.brokers().next().is_none() {
+        return Ok(());
+    }
+    wait::settle(&args.dir.client()?, Some(&args.dir.dir), &[], !args.all, RECOVERY).await
 }
 
 fn judge(verdict: &VerdictArgs, dir: &Path) -> Result<(), Failure> {

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use kraft_local::cluster::ask_report;
 use kraft_local::target::Dir;
+use kraft_local::verify::ALLOW_LOSS;
 use kraft_output::{Context, Failure, OutputArgs};
 use kraft_verdict::{Kind, Level, Report};
 
@@ -37,10 +38,10 @@ pub(crate) struct VerdictArgs {
     /// End with exit code 3 if the report has a finding, other than a note
     #[arg(long)]
     strict: bool,
-    /// Treat findings of this kind, such as no-idempotence, as notes, which --strict accepts; can
-    /// be given several times
-    #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = kind(), hide_possible_values = true)]
-    allow: Vec<Kind>,
+    /// Treat findings of this kind, such as no-idempotence, as notes, which --strict accepts. With
+    /// acknowledged-loss, --verify accepts lost records. Can be given several times
+    #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = allowed(), hide_possible_values = true)]
+    allow: Vec<Allowed>,
     /// Write the report as JSON
     #[arg(long, value_name = "FILE")]
     report_json: Option<PathBuf>,
@@ -54,10 +55,30 @@ pub(crate) fn kind() -> impl TypedValueParser<Value = Kind> {
         .try_map(|name| serde_json::from_value(name.into()))
 }
 
+/// A value of `--allow`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Allowed {
+    Finding(Kind),
+    AcknowledgedLoss,
+}
+
+pub(crate) fn allowed() -> impl TypedValueParser<Value = Allowed> {
+    let names = Kind::ALL.iter().map(|kind| kind.name()).chain([ALLOW_LOSS]);
+    PossibleValuesParser::new(names).map(|name| {
+        let kind = Kind::ALL.iter().find(|kind| kind.name() == name);
+        kind.map_or(Allowed::AcknowledgedLoss, |&kind| Allowed::Finding(kind))
+    })
+}
+
 impl VerdictArgs {
+    pub(crate) fn allows_loss(&self) -> bool {
+        self.allow.contains(&Allowed::AcknowledgedLoss)
+    }
+
+    /// Whether an option needs the report.
     pub(crate) fn is_given(&self) -> bool {
         self.strict
-            || !self.allow.is_empty()
+            || self.allow.iter().any(|allowed| *allowed != Allowed::AcknowledgedLoss)
             || self.report_json.is_some()
             || self.report_junit.is_some()
     }
@@ -73,7 +94,7 @@ impl VerdictArgs {
         report
             .findings
             .iter_mut()
-            .filter(|it| self.allow.contains(&it.kind))
+            .filter(|it| self.allow.contains(&Allowed::Finding(it.kind)))
             .for_each(|it| it.level = Level::Note);
         report.findings.sort_by_key(|it| it.level);
         Ok(report)

@@ -46,7 +46,7 @@ pub struct RunArgs {
     #[command(flatten)]
     new: NewClusterArgs,
     /// Afterwards check that no acknowledged record is lost, as 'kraft status --verify' does. The
-    /// exit code is 3 if one is
+    /// exit code is 3 if one is, and 1 if that cannot be checked
     #[arg(long)]
     verify: bool,
     /// Keep the cluster's directory, with its logs and data
@@ -127,8 +127,8 @@ async fn run_with(cluster: &Ephemeral, args: &RunArgs) -> Result<(), Failure> {
     if !ended.success() {
         explain_failure(cluster, args.chaos);
     }
-    let verified = if args.verify { judge(cluster).await } else { Ok(()) };
-    let outcome = passed_on(ended).and(verified);
+    let verified = if args.verify { judge(cluster, args).await } else { Ok(()) };
+    let outcome = both(passed_on(ended), verified);
     let reported = match args.is_reported() {
         true => last_report(cluster, args)
             .await
@@ -265,7 +265,7 @@ async fn execute(command: &mut Command) -> Result<ExitStatus, Failure> {
     }
 }
 
-async fn judge(cluster: &Ephemeral) -> Result<(), Failure> {
+async fn judge(cluster: &Ephemeral, args: &RunArgs) -> Result<(), Failure> {
     // The command may have added or removed nodes.
     let nodes = Cluster::load(&cluster.dir)?;
     // Logs of nodes that were just killed cannot be checked yet.
@@ -275,11 +275,9 @@ async fn judge(cluster: &Ephemeral) -> Result<(), Failure> {
     }
     let local = ClusterRef { dir: &cluster.dir, cluster: &nodes };
     let report = verify(local, Depth::Headers).await?;
-    if !report.is_violated() {
-        return Ok(());
-    }
+    let report = report.allowing_loss(args.verdict.allows_loss());
     notice(&report.text());
-    Err(Failure::Violation)
+    report.outcome()
 }
 
 /// The command's exit code. After a signal it is 128 and the signal's number, as in a shell.

@@ -329,6 +329,10 @@ impl Subject {
 }
 
 impl Checked {
+    pub(super) fn has_violation(&self) -> bool {
+        !(self.lacking.is_empty() && self.different.is_empty() && self.damage.is_empty())
+    }
+
     pub(super) fn add_to(self, report: &mut Report) {
         report.check(HELD, self.records, self.lacking);
         report.check(AGREE, self.pairs, self.different);

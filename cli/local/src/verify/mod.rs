@@ -1,57 +1,117 @@
-//! `kraft status --verify`: checks the logs of a local cluster by the invariants of the models
-//! (`model/src/invariant`), whether the nodes run or not.
+//! `--verify`: checks that the logs of a local cluster have what its brokers have acknowledged, and meet the invariants of
+//! the models (`model/src/invariant`), whether the nodes run or not.
 //!
 //! ```text
 //!   running nodes   ──▶ snapshot: their views, ─┐
 //!   all directories ──▶ then their logs         ├─▶ quorum      compares logs and votes
 //!                              │                └─▶ metadata    replays the committed records
-//!                              └─▶ image ──▶ partitions ──▶ data   compares replicas
+//!                              └─▶ image ──▶ partitions ─┬─▶ data           compares replicas
+//!   the brokers' ledger ───────────────────▶             └─▶ acknowledged   looks for the ledger's records
 //! ```
 //!
 //! It locks nothing and writes nothing. It reads in an order in which no concurrent change looks like a broken
 //! invariant. Read on: `snapshot`, then `partitions`.
 
+mod acknowledged;
 mod broker_dirs;
 mod data;
 mod entry;
 mod first_names;
 mod history;
+mod losses;
 mod metadata;
 mod partitions;
+mod patience;
 mod quorum;
 mod report;
 mod snapshot;
 mod watermarks;
 
+use std::io::ErrorKind;
+
+use kraft_base::ledger::{Ledger, ledger_dir};
 use kraft_model::Offset;
 use kraft_storage::Depth;
 
 pub use first_names::with_first_names;
 pub use history::{Decision, history};
-pub use report::Report;
+pub use losses::Loss;
+use patience::Patience;
+pub use report::{ALLOW_LOSS, Report};
 pub use snapshot::ClusterRef;
 use snapshot::{ClusterSnapshot, Known};
 
 use kraft_output::Failure;
 
+use crate::cluster::SupervisorState;
+
 /// Every batch of a log follows the one before it, and its records match its header.
 const WHOLE: &str = "logs are undamaged";
 
-/// Reads the cluster's logs and checks them.
+/// Reads the cluster's logs and checks them. It waits for nodes and partitions that recover from a fault.
 pub async fn verify(local: ClusterRef<'_>, depth: Depth) -> Result<Report, Failure> {
     let mut report = Report::about(&[
         ("quorum", quorum::rows()),
         ("metadata", metadata::rows()),
         ("data", data::rows()),
+        ("data", vec![(report::KEPT, "records")]),
         ("storage", vec![(WHOLE, "batches")]),
     ]);
-    let snapshot = snapshot::take_snapshot(local).await?;
+    // First: all that it has was acknowledged before any log is read.
+    let ledger = read_ledger(local, &mut report)?;
+    let mut patience = Patience::with(local)?;
+    let snapshot = settled_snapshot(local, &ledger, &mut patience).await?;
     check_metadata(&snapshot, &mut report);
-    partitions::check(local, depth, &snapshot, &mut report).await?;
+    partitions::check(local, depth, &ledger, &snapshot, &mut patience, &mut report).await?;
     Ok(report)
 }
 
+fn read_ledger(local: ClusterRef<'_>, report: &mut Report) -> Result<Ledger, Failure> {
+    const SUBJECT: &str = "the acknowledged records";
+    let dir = ledger_dir(local.dir);
+    match Ledger::read(&dir) {
+        Ok(ledger) => {
+            report.acknowledged.records = Some(0);
+            if ledger.is_incomplete {
+                let why = "is damaged, or a broker could not write to it; to begin a new ledger, delete it while the cluster is down";
+                report.cannot_check(SUBJECT, format!("{} {why}", dir.display()));
+            }
+            return Ok(ledger);
+        }
+        Err(error) if error.kind() != ErrorKind::NotFound => {
+            report.cannot_check(SUBJECT, format!("cannot read {}: {error}", dir.display()));
+        }
+        Err(_) if SupervisorState::load(local.dir)?.running().is_some() => {
+            let why = "does not exist: the nodes are of an older kraft, or it was deleted; run 'kraft down' and 'kraft up'";
+            report.cannot_check(SUBJECT, format!("{} {why}", dir.display()));
+        }
+        Err(_) => {}
+    }
+    Ok(Ledger::default())
+}
+
+async fn settled_snapshot(
+    local: ClusterRef<'_>,
+    ledger: &Ledger,
+    patience: &mut Patience<'_>,
+) -> Result<ClusterSnapshot, Failure> {
+    loop {
+        let snapshot = snapshot::take_snapshot(local).await?;
+        let why = match (partitions::image(&snapshot), snapshot.unreadable.first()) {
+            _ if patience.is_over() => return Ok(snapshot),
+            (Err(why), _) => why,
+            (_, Some((node, why))) => format!("node {node}: {why}"),
+            (Ok(image), None) if patience.expects_replicas(&image, ledger)? => {
+                "not all replicas are in sync".to_owned()
+            }
+            (Ok(_), None) => return Ok(snapshot),
+        };
+        patience.wait(&why).await;
+    }
+}
+
 fn check_metadata(snapshot: &ClusterSnapshot, report: &mut Report) {
+    const COMMITTED: &str = "the committed metadata";
     for (node, why) in &snapshot.unreadable {
         report.cannot_check(format!("node {node}"), why.clone());
     }
@@ -60,19 +120,21 @@ fn check_metadata(snapshot: &ClusterSnapshot, report: &mut Report) {
         let violation = damage.map(|stop| format!("node {}, its metadata: {stop}", node.quorum.id));
         report.check(WHOLE, node.log.batches.len() as u64, violation);
     }
-    let (end, why_not_committed) = match &snapshot.known {
+    let end = match &snapshot.known {
         Known::Committed { end, .. } => {
             report.high_watermark = Some(end.0);
-            (*end, None)
+            *end
         }
         Known::Settled(end) => {
-            (*end, Some("no controller is running, so the high watermark is unknown"))
+            report
+                .leave_out(COMMITTED, "no controller is running, so the high watermark is unknown");
+            *end
         }
-        Known::Unknown(why) => (Offset::ZERO, Some(&why[..])),
+        Known::Unknown(why) => {
+            report.cannot_check(COMMITTED, why);
+            Offset::ZERO
+        }
     };
-    if let Some(why) = why_not_committed {
-        report.cannot_check("the committed metadata", why);
-    }
     let (node_snapshots, voters) = (snapshot.node_snapshots(), snapshot.voters(end));
     quorum::check(&node_snapshots, &voters, &snapshot.known, report);
     if end == Offset::ZERO {

@@ -1,43 +1,49 @@
-//! Checks the replicas of every partition up to its high watermark.
+//! Checks every partition: its replicas up to the high watermark, and its acknowledged records.
 //!
 //! ```text
-//! image ──▶ high watermarks ──▶ logs ──▶ image again
+//! ledger ──▶ image ──▶ high watermarks ──▶ logs ──▶ ledger again ──▶ image again
 //! ```
 //!
 //! A verdict counts if the partition's metadata is the same in both images: then the same replicas were electable
-//! throughout. Partitions that changed are checked again, a few times.
+//! throughout. Partitions that changed, or have no verdict yet, are checked again while the patience lasts.
 
-use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
-
+use kraft_base::ledger::{Ledger, ledger_dir};
 use kraft_model::invariant::replica::{electable, isr_is_active};
 use kraft_model::metadata::{Image, Partition};
 use kraft_model::{NodeId, Offset, TopicPartition};
-use kraft_output::Failure;
+use kraft_output::{Context, Failure};
 use kraft_storage::Depth;
 
+use super::acknowledged::{Search, Whereabouts};
 use super::broker_dirs::{Brokers, brokers, replica};
 use super::data::{ACTIVE, Checked, Subject};
+use super::losses::{Loss, is_internal};
 use super::metadata::Prefix;
+use super::patience::Patience;
 use super::quorum::reference;
 use super::report::Report;
 use super::snapshot::{ClusterRef, ClusterSnapshot, Known, take_snapshot};
 use super::watermarks::high_watermarks;
 
-/// How often and how long partitions that changed are checked again.
-const ROUNDS: usize = 4;
-const LONGEST: Duration = Duration::from_secs(10);
-
 const MOVED: &str = "its leader or ISR changed during each check";
 
-/// An error says why the partition could not be checked.
-type Found = Result<Checked, String>;
+/// What one round has found out about a partition.
+struct Found {
+    id: TopicPartition,
+    /// Whether its leader has responded.
+    is_led: bool,
+    /// An error says why the replicas could not be compared.
+    compared: Result<Checked, String>,
+    acknowledged: Whereabouts,
+}
 
 /// Checks the partitions in the snapshot's committed metadata.
 pub(super) async fn check(
     local: ClusterRef<'_>,
     depth: Depth,
+    ledger: &Ledger,
     snapshot: &ClusterSnapshot,
+    patience: &mut Patience<'_>,
     report: &mut Report,
 ) -> Result<(), Failure> {
     let mut running = snapshot.running.clone();
@@ -49,49 +55,97 @@ pub(super) async fn check(
         }
     };
     let mut left: Vec<TopicPartition> = before.partitions().map(|(id, _)| id).collect();
-    let mut unchecked = BTreeMap::new();
-    let began = Instant::now();
-    for _ in 0..ROUNDS {
-        let found = round(local, depth, &before, &running, &left).await;
+    let (mut losses, mut rounds) = (Vec::new(), 0);
+    while !left.is_empty() {
+        let mut all = round(local, depth, ledger, &before, &running, &left).await;
+        forget_deleted(local, &mut all)?;
         let snapshot = take_snapshot(local).await?;
-        let after = match image(&snapshot) {
-            Ok(image) => image,
-            Err(why) => {
-                unchecked.extend(left.iter().map(|id| (*id, why.clone())));
-                break;
-            }
-        };
+        let after = image(&snapshot);
+        rounds += 1;
+        // One round over large logs can take all the time, and a partition may have moved meanwhile.
+        let is_last = patience.is_over() && (rounds > 1 || running.is_empty());
+        let mut reason = None;
         left.clear();
-        for (id, found) in found {
-            let is_same =
-                before.partition(id).is_some_and(|was| is_unchanged(was, after.partition(id)));
-            match found {
-                Ok(checked) if is_same => {
-                    unchecked.remove(&id);
-                    checked.add_to(report);
-                }
-                _ if after.partition(id).is_none() => {
-                    unchecked.remove(&id);
-                }
-                Ok(_) => {
-                    unchecked.insert(id, MOVED.to_owned());
-                    left.push(id);
-                }
-                Err(why) => {
-                    unchecked.insert(id, why);
-                    left.push(id);
-                }
+        for found in all {
+            let id = found.id;
+            let is_same = |after: &Image| {
+                before.partition(id).is_some_and(|was| is_unchanged(was, after.partition(id)))
+            };
+            let why = match &after {
+                Ok(after) if after.partition(id).is_none() => continue,
+                Ok(after) if is_same(after) => match found.reason_to_wait().filter(|_| !is_last) {
+                    Some(why) => why.to_owned(),
+                    None => {
+                        losses.extend(found.add_to(after, report));
+                        continue;
+                    }
+                },
+                Ok(_) => MOVED.to_owned(),
+                Err(why) => why.clone(),
+            };
+            if is_last {
+                report.cannot_check(name(&before, id), why);
+            } else {
+                reason.get_or_insert_with(|| format!("{}: {why}", name(&before, id)));
+                left.push(id);
             }
         }
-        (before, running) = (after, snapshot.running);
-        if left.is_empty() || began.elapsed() > LONGEST {
+        if let Ok(after) = after {
+            (before, running) = (after, snapshot.running);
+        }
+        if let Some(reason) = reason {
+            patience.wait(&reason).await;
+        }
+    }
+    report.add_losses(losses);
+    check_isr(&before, report);
+    Ok(())
+}
+
+impl Found {
+    /// Why a later round may give a better verdict.
+    fn reason_to_wait(&self) -> Option<&str> {
+        let checked = match &self.compared {
+            Ok(checked) => checked,
+            Err(why) => return Some(why),
+        };
+        if checked.has_violation() {
+            // Until there is a leader, the controller may not know yet that a replica has lost records.
+            return (!self.is_led).then_some("it has no leader");
+        }
+        if !self.acknowledged.is_decided() {
+            return self.acknowledged.doubt().or(Some("its leader lacks acknowledged records"));
+        }
+        checked.unchecked.first().map(|(_, why)| &why[..])
+    }
+
+    /// Returns its loss, if it has one.
+    fn add_to(self, image: &Image, report: &mut Report) -> Option<Loss> {
+        let Found { id, compared, acknowledged, .. } = self;
+        match compared {
+            Ok(checked) => checked.add_to(report),
+            Err(why) => report.cannot_check(name(image, id), why),
+        }
+        if let Some(why) = acknowledged.doubt() {
+            report.cannot_check(name(image, id), why);
+        }
+        let topic = &image.topic(id.topic)?.name;
+        report.count_acknowledged(acknowledged.records, is_internal(topic));
+        Loss::of(topic, id.partition, acknowledged.losses())
+    }
+}
+
+/// A leader notes a deletion before any log shows it. So the ledger has all that were made while the logs were read.
+fn forget_deleted(local: ClusterRef<'_>, all: &mut [Found]) -> Result<(), Failure> {
+    // Twice: while the files are read, one may forget an acknowledgement and another its deletion.
+    for _ in 0..2 {
+        if all.iter().all(|found| found.acknowledged.has_all()) {
             break;
         }
+        let dir = ledger_dir(local.dir);
+        let ledger = Ledger::read(&dir).doing(|| format!("cannot read {}", dir.display()))?;
+        all.iter_mut().for_each(|found| found.acknowledged.keep_only(&ledger.owed(found.id)));
     }
-    for (id, why) in unchecked {
-        report.cannot_check(name(&before, id), why);
-    }
-    check_isr(&before, report);
     Ok(())
 }
 
@@ -115,7 +169,7 @@ fn name(image: &Image, id: TopicPartition) -> String {
 }
 
 /// The image at the committed end, or at the offset below which everything committed is.
-fn image(snapshot: &ClusterSnapshot) -> Result<Image, String> {
+pub(super) fn image(snapshot: &ClusterSnapshot) -> Result<Image, String> {
     let end = match &snapshot.known {
         Known::Committed { end, .. } | Known::Settled(end) => *end,
         Known::Unknown(why) => return Err(why.clone()),
@@ -130,26 +184,42 @@ fn image(snapshot: &ClusterSnapshot) -> Result<Image, String> {
         .map_err(|violation| format!("the metadata cannot be replayed: {violation}"))
 }
 
-/// Checks the replicas of these partitions once.
+/// Checks these partitions once.
 async fn round(
     local: ClusterRef<'_>,
     depth: Depth,
+    ledger: &Ledger,
     image: &Image,
     running: &[i32],
     wanted: &[TopicPartition],
-) -> Vec<(TopicPartition, Found)> {
+) -> Vec<Found> {
     let brokers = brokers(local, running);
     let high_watermarks = high_watermarks(&local.cluster.access, image, &brokers, wanted).await;
-    let looked = wanted.iter().map(|id| {
-        let high_watermark = high_watermarks.get(id).cloned();
+    let mut all = Vec::new();
+    for &id in wanted {
+        let Some((topic, partition)) = image.topic(id.topic).zip(image.partition(id)) else {
+            continue;
+        };
         let unknown = || Err("its leader reported no high watermark".to_owned());
-        let found = high_watermark.unwrap_or_else(unknown).and_then(|high_watermark| {
-            let subject = subject(image, &brokers, *id, high_watermark, depth)?;
+        let high_watermark = high_watermarks.get(&id).cloned().unwrap_or_else(unknown);
+        let leader =
+            partition.leader.filter(|it| running.contains(&it.0) && high_watermark.is_ok());
+        let compared = high_watermark.and_then(|high_watermark| {
+            let subject = subject(image, &brokers, id, high_watermark, depth)?;
             subject.check().map_err(|(node, error)| format!("node {node}: {error}"))
         });
-        (*id, found)
-    });
-    looked.collect()
+        let account = ledger.accounts.get(&id).cloned().unwrap_or_default();
+        let search = Search {
+            owed: &account.owed(),
+            given_up: &account.given_up,
+            leader,
+            electable: electable(partition),
+            replicas: &partition.replicas,
+        };
+        let open = |node| Ok(replica(&brokers, node, &topic.name, id, Depth::Checksums)?.log);
+        all.push(Found { id, is_led: leader.is_some(), compared, acknowledged: search.run(&open) });
+    }
+    all
 }
 
 fn subject(
@@ -163,9 +233,6 @@ fn subject(
     let (topic, partition) = image.topic(id.topic).zip(image.partition(id)).ok_or_else(gone)?;
     let mut members: Vec<NodeId> = electable(partition).to_vec();
     members.sort_by_key(|member| Some(*member) != partition.leader);
-    if members.is_empty() {
-        return Err("no replica can be elected".to_owned());
-    }
     let of_topic = |member: &NodeId| replica(brokers, *member, &topic.name, id, depth);
     let (mut replicas, mut unchecked) = (Vec::new(), Vec::new());
     for member in &members {
@@ -174,7 +241,7 @@ fn subject(
             Err(why) => unchecked.push(why),
         }
     }
-    if replicas.is_empty() {
+    if replicas.is_empty() && !members.is_empty() {
         return Err(unchecked.join("; "));
     }
     Ok(Subject { name: name(image, id), high_watermark, replicas, unchecked })

@@ -2,11 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kraft_output::{grouped, table};
+use kraft_output::{Failure, grouped};
 use serde::Serialize;
 
+use super::losses::{Acknowledged, Loss, is_internal};
+
+/// The value of `--allow` that lets a check pass although acknowledged records are lost.
+pub const ALLOW_LOSS: &str = "acknowledged-loss";
+
+pub(super) const KEPT: &str = "no acknowledged record is lost";
+
 /// The number of violations that are described for each invariant. Further ones are only counted.
-const MAX_VIOLATIONS: usize = 5;
+const MAX_VIOLATIONS: usize = 20;
 /// The number of names that are printed for each reason why something was not checked.
 const NAMES: usize = 8;
 
@@ -17,6 +24,7 @@ pub(super) type Row = (&'static str, &'static str);
 pub struct Report {
     /// The high watermark of the metadata log. `null` if it is unknown.
     pub high_watermark: Option<i64>,
+    pub acknowledged: Acknowledged,
     pub invariants: Vec<Invariant>,
     pub not_checked: Vec<NotChecked>,
 }
@@ -47,6 +55,9 @@ pub enum Verdict {
 pub struct NotChecked {
     pub why: String,
     pub what: Vec<String>,
+    /// No stopped cluster can show this, so it is no failure.
+    #[serde(skip)]
+    is_expected: bool,
 }
 
 impl Report {
@@ -89,30 +100,81 @@ impl Report {
         match self.not_checked.iter_mut().find(|one| one.why == why) {
             Some(one) if one.what.contains(&what) => {}
             Some(one) => one.what.push(what),
-            None => self.not_checked.push(NotChecked { why, what: vec![what] }),
+            None => self.not_checked.push(NotChecked { why, what: vec![what], is_expected: false }),
         }
     }
 
-    pub fn is_violated(&self) -> bool {
-        self.invariants.iter().any(|row| row.verdict == Verdict::Violated)
+    /// Something that only a running cluster can show.
+    pub(super) fn leave_out(&mut self, what: &str, why: &str) {
+        let (what, why) = (vec![what.to_owned()], why.to_owned());
+        self.not_checked.push(NotChecked { why, what, is_expected: true });
     }
 
-    /// The table of invariants, then the violations, then everything that was not checked.
+    pub fn is_violated(&self) -> bool {
+        self.violated().next().is_some()
+    }
+
+    pub(super) fn count_acknowledged(&mut self, records: u64, is_internal: bool) {
+        self.check(KEPT, records, None);
+        if let Some(count) = self.acknowledged.records.as_mut().filter(|_| !is_internal) {
+            *count += records;
+        }
+    }
+
+    pub(super) fn add_losses(&mut self, mut losses: Vec<Loss>) {
+        losses.sort_by_cached_key(|it| (is_internal(&it.topic), it.topic.clone(), it.partition));
+        self.check(KEPT, 0, losses.iter().map(Loss::text));
+        self.acknowledged.lost = losses;
+    }
+
+    /// For a test that loses acknowledged records on purpose.
+    #[must_use]
+    pub fn allowing_loss(mut self, is_allowed: bool) -> Report {
+        self.acknowledged.loss_allowed = is_allowed;
+        self
+    }
+
+    /// The exit code is 3 for a violation, and 1 if something could not be checked.
+    pub fn outcome(&self) -> Result<(), Failure> {
+        if self.violated().any(|row| !self.allows(row)) {
+            return Err(Failure::Violation);
+        }
+        match self.not_checked.iter().find(|it| !it.is_expected) {
+            Some(NotChecked { why, what, .. }) => {
+                let first = what.first().map_or("", String::as_str);
+                Err(Failure::new("cannot verify the cluster").because(format!("{first}: {why}")))
+            }
+            None => Ok(()),
+        }
+    }
+
+    fn violated(&self) -> impl Iterator<Item = &Invariant> {
+        self.invariants.iter().filter(|row| row.verdict == Verdict::Violated)
+    }
+
+    fn allows(&self, row: &Invariant) -> bool {
+        row.invariant == KEPT && self.acknowledged.loss_allowed
+    }
+
+    /// One line for a pass, or else the violations. Then everything that was not checked.
     pub fn text(&self) -> String {
-        let rows = self.invariants.iter().map(|row| {
-            let (about, invariant) = (row.about.to_owned(), row.invariant.to_owned());
-            let verdict = row.verdict.text().to_owned();
-            vec![about, invariant, grouped(row.checked), row.of.to_owned(), verdict]
-        });
-        let mut text = table(&["about", "invariant", "checked", "of", "verdict"], rows);
-        for row in self.invariants.iter().filter(|row| row.verdict == Verdict::Violated) {
-            text += &format!("\nviolated: {}\n", row.invariant);
+        let mut text = String::new();
+        if !self.is_violated() && self.outcome().is_ok() {
+            text = self.acknowledged.pass() + "\n";
+        }
+        for row in self.violated() {
+            let allowed = if self.allows(row) { ", as allowed" } else { "" };
+            text += &format!("\nviolated{allowed}: {}\n", row.invariant);
             row.violations.iter().for_each(|violation| text += &format!("  {violation}\n"));
             if row.more > 0 {
                 text += &format!("  and {} more\n", grouped(row.more));
             }
+            if row.invariant == KEPT && !self.allows(row) {
+                text +=
+                    &format!("  if the faults were meant to lose them, add --allow {ALLOW_LOSS}\n");
+            }
         }
-        for NotChecked { why, what } in &self.not_checked {
+        for NotChecked { why, what, .. } in &self.not_checked {
             let shown = what.iter().take(NAMES).cloned().collect::<Vec<_>>().join(", ");
             let more = match what.len().saturating_sub(NAMES) {
                 0 => String::new(),
@@ -120,7 +182,7 @@ impl Report {
             };
             text += &format!("\nnot checked: {shown}{more}\n  {why}\n");
         }
-        text
+        text.trim().to_owned()
     }
 }
 
@@ -128,16 +190,6 @@ impl Invariant {
     fn new(about: &'static str, (invariant, of): Row) -> Invariant {
         let (checked, verdict, violations, more) = (0, Verdict::NothingToCheck, Vec::new(), 0);
         Invariant { about, invariant, checked, of, verdict, violations, more }
-    }
-}
-
-impl Verdict {
-    fn text(self) -> &'static str {
-        match self {
-            Verdict::Holds => "holds",
-            Verdict::Violated => "VIOLATED",
-            Verdict::NothingToCheck => "nothing to check",
-        }
     }
 }
 
@@ -178,19 +230,19 @@ mod tests {
         report.check("logs match", 3, None);
         report.check("no record is missing", 0, None);
         assert_eq!(verdicts(&report), [Verdict::Holds, Verdict::NothingToCheck]);
-        assert!(report.text().contains("nothing to check") && !report.is_violated());
+        assert!(!report.is_violated());
     }
 
     #[test]
     fn a_violated_invariant_describes_the_first_violations() {
         let mut report = report();
-        for number in 0..8 {
+        for number in 0..23 {
             report.check("logs match", 1, Some(format!("violation {number}")));
         }
         report.check("logs match", 5, None);
         assert_eq!(verdicts(&report)[0], Verdict::Violated);
         let text = report.text();
-        assert!(text.contains("violation 4") && text.contains("and 3 more"), "{text}");
+        assert!(text.contains("violation 19") && text.contains("and 3 more"), "{text}");
         assert!(report.is_violated());
     }
 
@@ -202,6 +254,28 @@ mod tests {
         }
         assert_eq!(report.not_checked[0].what.len(), 9);
         assert!(report.text().contains("t-8 and 1 more\n  it has changed"), "{}", report.text());
+    }
+
+    #[test]
+    fn what_was_not_checked_is_no_pass() {
+        let mut report = report();
+        report.acknowledged.records = Some(200_000);
+        assert_eq!(report.text(), "200,000 acknowledged records are all there");
+        report.leave_out("the committed metadata", "no controller is running");
+        assert!(report.outcome().is_ok());
+        report.cannot_check("t-0", "it has changed");
+        assert!(matches!(report.outcome(), Err(Failure::Reported(_))));
+        assert!(!report.text().contains("all there"), "{}", report.text());
+    }
+
+    #[test]
+    fn an_allowed_loss_excuses_no_other_violation() {
+        let rows = vec![(KEPT, "records"), ("logs match", "pairs")];
+        let mut report = Report::about(&[("data", rows)]).allowing_loss(true);
+        report.check(KEPT, 0, Some("t/0 has lost offset 1".to_owned()));
+        assert!(report.outcome().is_ok());
+        report.check("logs match", 1, Some("they differ".to_owned()));
+        assert!(matches!(report.outcome(), Err(Failure::Violation)));
     }
 
     #[test]

@@ -1,5 +1,6 @@
-//! What only the nodes of a local cluster have besides faults: taps, skipped time, and maintenance on request.
+//! What only the nodes of a local cluster have besides faults: taps, the ledger, skipped time, and maintenance on request.
 
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -7,7 +8,20 @@ use kraft_model::time::{Skips, Time};
 use kraft_model::{Offset, TopicPartition};
 
 use super::{Done, End, Faults, MaintenanceRequest, Presence};
+use crate::ledger::ledger_dir;
 use crate::tap::{TapKind, Taps};
+
+/// The ledger is beside the directory of the faults, which ends with each run. Simulated nodes have none.
+pub(super) fn make_ledger_dir(faults: &Path) -> Option<PathBuf> {
+    let dir = ledger_dir(faults.parent().filter(|_| !kraft_platform::is_replaced())?);
+    match std::fs::create_dir(&dir) {
+        Err(error) if !dir.is_dir() => {
+            tracing::warn!(%error, dir = %dir.display(), "acknowledgements cannot be noted for --verify");
+            None
+        }
+        _ => Some(dir),
+    }
+}
 
 impl Faults {
     pub fn is_local(&self) -> bool {
@@ -17,6 +31,11 @@ impl Faults {
     /// `None` unless somebody reads events of this kind.
     pub fn tap(&self, kind: TapKind) -> Option<&Taps> {
         self.shared.as_ref().map(|shared| &shared.taps).filter(|taps| taps.has(kind))
+    }
+
+    /// Where the shards note what they acknowledge.
+    pub fn ledger_dir(&self) -> Option<&Path> {
+        self.shared.as_ref()?.ledger_dir.as_deref()
     }
 
     /// W3: all skipped time, in milliseconds.

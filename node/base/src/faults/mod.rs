@@ -73,6 +73,7 @@ pub(crate) struct Shared {
     is_active: AtomicBool,
     state: Mutex<State>,
     taps: Taps,
+    ledger_dir: Option<PathBuf>,
     skipped_ms: AtomicI64,
     maintenance: watch::Sender<Option<(u64, MaintenanceRequest)>>,
 }
@@ -112,6 +113,7 @@ impl Faults {
             is_active: AtomicBool::new(false),
             state: Mutex::default(),
             taps: Taps::new(me.0),
+            ledger_dir: local::make_ledger_dir(dir),
             skipped_ms: AtomicI64::new(0),
             maintenance: watch::Sender::new(None),
         });

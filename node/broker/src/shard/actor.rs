@@ -100,6 +100,7 @@ impl Shard {
             self.parts.produces.begin_turn(&mut self.core);
             for envelope in &mut turn {
                 if let Command::Shutdown(done) = envelope.command {
+                    self.parts.produces.send_held(&mut self.core);
                     let Parts { upkeep, metadata, .. } = self.parts;
                     return upkeep.shut_down(&mut self.core, metadata.into_found(), done);
                 }
@@ -120,7 +121,8 @@ impl Shard {
         self.run(|parts, core| parts.replication.on_time(core));
         self.run(|parts, core| parts.upkeep.on_time(core));
         self.run(|parts, core| parts.repairs.on_time(core));
-        // The results of the turn. Other brokers come first, because producers wait for them.
+        // The results of the turn. Other brokers come before consumers, because producers wait for them.
+        self.parts.produces.send_held(&mut self.core);
         self.run(|parts, core| parts.replication.queue_watermarks(core));
         while self.run(|parts, core| parts.replication.serve_next(core)) {}
         self.run(|parts, core| parts.replication.send_answers(core));
@@ -131,6 +133,8 @@ impl Shard {
         self.run(|parts, core| parts.replication.send_alterations(core));
         self.run(|parts, core| parts.repairs.send_reports(core));
         self.run(|parts, core| parts.upkeep.start_flush(core));
+        self.parts.produces.send_held(&mut self.core);
+        self.core.sync_ledger();
     }
 
     /// Lets a part work, and then passes on the notices.
@@ -199,7 +203,7 @@ impl Parts {
 
     fn notice(&mut self, core: &mut Core, notice: &Notice) {
         self.observer.notice(core, notice);
-        self.produces.notice(notice);
+        self.produces.notice(core, notice);
         self.fetches.notice(notice);
         self.replication.notice(core, notice);
         self.shares.notice(notice);

@@ -12,6 +12,7 @@ mod hosting;
 mod invariants;
 mod leadership;
 mod live;
+mod local;
 mod notice;
 mod outside;
 mod reads;
@@ -24,6 +25,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Instant;
 
+use kraft_base::ledger::LedgerWriter;
 use kraft_base::limits::time_slice::TimeSlice;
 use kraft_base::partitions::PartitionView;
 use kraft_base::trace::Recorder;
@@ -47,6 +49,7 @@ use watches::Watches;
 pub(crate) use hosted::HostedReplica;
 pub(crate) use hosting::ChangedPartition;
 pub(crate) use live::LiveSettings;
+pub(crate) use local::AwaitedBatch;
 pub(crate) use notice::Notice;
 pub(crate) use reads::{Planned, Room};
 pub(crate) use settings::Settings;
@@ -67,6 +70,8 @@ pub(crate) struct Core {
     /// For commands to this shard.
     pub handle: ShardHandle,
     pub outside: Outside,
+    /// Only a local cluster has one.
+    ledger: Option<LedgerWriter>,
     timers: Timers,
     watchers: Watchers,
     notices: VecDeque<Notice>,
@@ -100,6 +105,7 @@ impl Core {
             recorder,
             handle,
             outside: Outside::new(common),
+            ledger: local::ledger_writer(common, index),
             timers: Timers::default(),
             watchers: Watchers::default(),
             notices: VecDeque::new(),
@@ -130,7 +136,7 @@ impl Core {
     }
 
     pub(crate) fn next_due(&self) -> Option<Instant> {
-        self.timers.next_due()
+        self.timers.next_due().into_iter().chain(self.ledger_due()).min()
     }
 
     pub(crate) fn notify(&mut self, notice: Notice) {

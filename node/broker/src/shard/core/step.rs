@@ -155,10 +155,12 @@ impl Core {
     /// Moves a log's start up to `to` and steps the replica with it.
     pub(crate) fn move_start(&mut self, id: TopicPartition, to: Offset) {
         use kraft_model::replica::DataLog;
-        let Some(slot) = self.slots.get_mut(&id) else { return };
-        if to > slot.start() {
+        let start = self.slots.get(&id).map(HostedReplica::start);
+        let Some(start) = start.filter(|start| *start < to) else { return };
+        self.note_deleted(id, start..to);
+        if let Some(slot) = self.slots.get_mut(&id) {
             slot.log.advance_start(to);
-            self.step(id, Event::StartMoved(to));
         }
+        self.step(id, Event::StartMoved(to));
     }
 }

@@ -11,7 +11,7 @@ use kraft_model::{ErrorCode, TopicPartition};
 use kraft_records::{RecordBatch, Records};
 
 use super::command::AppendPart;
-use super::core::{Core, HostedReplica, Notice};
+use super::core::{AwaitedBatch, Core, HostedReplica, Notice};
 use super::metrics::add;
 use pending::{PLACE_BITS, Pending, request_id};
 use recent::RecentLogs;
@@ -41,10 +41,13 @@ impl Produces {
         }
         let waiting = items.iter().map(|(place, item)| (*place, item.partition));
         let number = self.pending.open(waiting, deadline, answer, core.now);
+        if acks == Acks::All && core.keeps_ledger() {
+            self.pending.hold_response(number);
+        }
         for (place, (_, item)) in items.into_iter().enumerate() {
             let request = request_id(number, place);
             let appended = admit(core, &item, &is_in_repair).and_then(|header| match item.origin {
-                Origin::Mirror { .. } => append_verbatim(core, request, item, acks),
+                Origin::Mirror { .. } => self.append_verbatim(core, request, item, acks),
                 _ => {
                     self.append_batch(core, request, item, header, acks);
                     Ok(())
@@ -56,13 +59,24 @@ impl Produces {
         }
     }
 
-    pub(crate) fn notice(&mut self, notice: &Notice) {
+    pub(crate) fn notice(&mut self, core: &mut Core, notice: &Notice) {
         match *notice {
-            Notice::ProduceResponse(request, result) => self.pending.reply(request, result),
+            Notice::ProduceResponse(request, result) => {
+                if let Some((appended, batch)) = result.ok().zip(self.pending.awaited(request)) {
+                    core.note_acknowledged(batch, appended);
+                }
+                self.pending.reply(request, result);
+            }
             Notice::Offline(id) => self.refuse(id, ErrorCode::KafkaStorageError),
             Notice::Removed(id) => self.refuse(id, ErrorCode::NotLeaderOrFollower),
             _ => {}
         }
+    }
+
+    /// Sends the responses that wait for the ledger of a local cluster. They share one write.
+    pub(crate) fn send_held(&mut self, core: &mut Core) {
+        core.write_ledger();
+        self.pending.send_held();
     }
 
     /// Ends the batches whose timeout is over, or whose clients have disconnected.
@@ -105,9 +119,27 @@ impl Produces {
             add(&it.bytes_in, batch.bytes.len());
             add(&it.records_in, if header.is_control() { 0 } else { end.since(base) as usize });
         });
+        self.pending.describe(request, AwaitedBatch { id, origin, offsets: end.since(base) });
         self.recent.keep(id, &mut slot.log, core.now);
         let appended = Notice::Appended(id, RecordBatch { base: log_end, ..header }, acks);
         core.append(id, Event::Append { request, batch, acks, origin }, appended);
+    }
+
+    /// M1: the batches of a fixture, with the offsets and times that they have in another cluster.
+    fn append_verbatim(
+        &mut self,
+        core: &mut Core,
+        request: RequestId,
+        item: ProduceItem,
+        acks: Acks,
+    ) -> Result<(), ErrorCode> {
+        let ProduceItem { partition: id, batch: bytes, origin } = item;
+        let batch = Records::parse_unverified(bytes).map_err(|_| ErrorCode::CorruptMessage)?;
+        add(&core.metrics.bytes_in, batch.bytes.len());
+        let offsets = batch.end.since(batch.base);
+        self.pending.describe(request, AwaitedBatch { id, origin, offsets });
+        core.step(id, Event::Append { request, batch, acks, origin });
+        Ok(())
     }
 
     /// The partition's producers must find its new leader.
@@ -157,19 +189,6 @@ fn has_room(core: &Core, slot: &HostedReplica, origin: Origin, bytes: usize) -> 
         || !is_of_producer
 }
 
-/// M1: the batches of a fixture, with the offsets and times that they have in another cluster.
-fn append_verbatim(
-    core: &mut Core,
-    request: RequestId,
-    item: ProduceItem,
-    acks: Acks,
-) -> Result<(), ErrorCode> {
-    let batch = Records::parse_unverified(item.batch).map_err(|_| ErrorCode::CorruptMessage)?;
-    add(&core.metrics.bytes_in, batch.bytes.len());
-    core.step(item.partition, Event::Append { request, batch, acks, origin: item.origin });
-    Ok(())
-}
-
 #[cfg(test)]
 mod tests {
     use kraft_model::metadata::Partition;
@@ -206,6 +225,20 @@ mod tests {
         assert_eq!(Vec::from_iter(notices), ["appended", "response"]);
     }
 
+    /// Otherwise a kill could take an acknowledgement from the ledger.
+    #[test]
+    fn a_held_response_waits_until_it_is_sent() {
+        let (mut pending, (answer, answered)) = (Pending::default(), oneshot::channel());
+        let number = pending.open([(0, ID)].into_iter(), None, answer, Instant::now());
+        pending.hold_response(number);
+        let (base, log_start) = Default::default();
+        let appended = kraft_model::replica::Appended { base, log_start, duplicate: false };
+        pending.reply(request_id(number, 0), Ok(appended));
+        assert!(answered.is_empty());
+        pending.send_held();
+        assert!(!answered.is_empty());
+    }
+
     #[test]
     fn expired_batches_continue_in_the_next_turn() {
         let home = tempfile::tempdir().expect("a directory for the test");
@@ -214,7 +247,9 @@ mod tests {
         produces.pending.open([(0, ID), (1, ID)].into_iter(), Some(now), answer, now);
         let mut turn = |produces: &mut Produces| {
             produces.on_time(&mut core);
-            std::iter::from_fn(|| core.next_notice()).for_each(|notice| produces.notice(&notice));
+            while let Some(notice) = core.next_notice() {
+                produces.notice(&mut core, &notice);
+            }
         };
         turn(&mut produces);
         assert!(answered.is_empty());

@@ -9,6 +9,8 @@ use kraft_model::{ErrorCode, TopicPartition};
 use rustc_hash::FxHashMap;
 use tokio::sync::oneshot;
 
+use crate::shard::core::AwaitedBatch;
+
 /// Requests with batches that have no result yet.
 #[derive(Default)]
 pub(super) struct Pending {
@@ -19,6 +21,8 @@ pub(super) struct Pending {
     look_at: Option<Instant>,
     /// Expired batches for which the turn that began at this time had no time left.
     overdue: Option<(Instant, Vec<(TopicPartition, RequestId)>)>,
+    /// Complete responses that wait for the ledger.
+    held: Vec<Produce>,
 }
 
 /// The longest time for which a batch waits after its client has disconnected.
@@ -29,6 +33,8 @@ struct Produce {
     unanswered: usize,
     deadline: Option<Instant>,
     answer: Answer,
+    /// Its acknowledgements go into the ledger of a local cluster, before the client can have them.
+    is_held: bool,
 }
 
 type Answer = oneshot::Sender<Vec<(usize, Result<Produced, ErrorCode>)>>;
@@ -38,6 +44,7 @@ struct Item {
     place: usize,
     id: TopicPartition,
     append_time_ms: i64,
+    awaited: Option<AwaitedBatch>,
     result: Option<Result<Produced, ErrorCode>>,
 }
 
@@ -60,10 +67,11 @@ impl Pending {
             place,
             id,
             append_time_ms: -1,
+            awaited: None,
             result: None,
         }));
         let unanswered = items.len();
-        self.open.insert(number, Produce { items, unanswered, deadline, answer });
+        self.open.insert(number, Produce { items, unanswered, deadline, answer, is_held: false });
         self.deadlines.extend(deadline.map(|deadline| (deadline, number)));
         number
     }
@@ -72,6 +80,30 @@ impl Pending {
         if let Some(item) = self.item(request) {
             item.append_time_ms = append_time_ms;
         }
+    }
+
+    pub(super) fn hold_response(&mut self, number: u64) {
+        if let Some(produce) = self.open.get_mut(&number) {
+            produce.is_held = true;
+        }
+    }
+
+    pub(super) fn describe(&mut self, request: RequestId, batch: AwaitedBatch) {
+        if let Some(item) = self.item(request) {
+            item.awaited = Some(batch);
+        }
+    }
+
+    /// The batch, if its response is held and it has no result yet.
+    pub(super) fn awaited(&mut self, request: RequestId) -> Option<AwaitedBatch> {
+        if !self.open.get(&(request >> PLACE_BITS))?.is_held {
+            return None;
+        }
+        self.item(request).filter(|item| item.result.is_none())?.awaited
+    }
+
+    pub(super) fn send_held(&mut self) {
+        self.held.drain(..).for_each(Produce::finish);
     }
 
     /// A batch has its result. The last one completes the response.
@@ -95,7 +127,10 @@ impl Pending {
             if let Some(deadline) = produce.deadline {
                 self.deadlines.remove(&(deadline, number));
             }
-            produce.finish();
+            match produce.is_held {
+                true => self.held.push(produce),
+                false => produce.finish(),
+            }
         }
     }
 

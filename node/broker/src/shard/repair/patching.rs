@@ -236,6 +236,9 @@ impl Repairs {
         if accepts_loss {
             let log = slot.log.dir();
             error!(log = %log.display(), %offset, "damaged records are given up: no replica has them, and unclean.leader.election.enable is true");
+            let holes = slot.log.holes().into_iter().filter_map(|hole| hole.within(offset, end));
+            let holes = Vec::from_iter(holes.map(|hole| hole.from..hole.to));
+            core.note_given_up(id, &holes, &attempt.patch);
         }
         attempt.patch.indirect_sort_by_key(|records| records.base);
         (job.patch, job.accepts_loss) = (std::mem::take(&mut attempt.patch), accepts_loss);

@@ -50,7 +50,7 @@ public @interface KafkaTest {
     /** Chooses the order of the faults of {@link #chaos}. The default is a random one. */
     long seed() default -1;
 
-    /** Kinds of findings that become notes, such as "weak-acks". */
+    /** Kinds of findings that become notes, such as "weak-acks". With "acknowledged-loss" the test may lose records. */
     String[] allow() default {};
 
     /** TLS and logins. Clients connect with {@link Kafka#properties}. */

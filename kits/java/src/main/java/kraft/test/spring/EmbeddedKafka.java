@@ -92,6 +92,6 @@ public @interface EmbeddedKafka {
     /** Fail the class if the report has a finding other than a note. The context ends with the class. */
     boolean strict() default false;
 
-    /** Kinds of findings that {@link #strict} accepts, such as "weak-acks". */
+    /** Kinds of findings that {@link #strict} accepts, such as "weak-acks". With "acknowledged-loss" the test may lose records. */
     String[] allow() default {};
 }

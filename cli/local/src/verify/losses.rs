@@ -1,0 +1,88 @@
+//! The verdict about the acknowledged records, in the user's terms.
+
+use std::ops::Range;
+
+use kraft_base::ledger::Span;
+use kraft_config::CoordinatorKind;
+use kraft_model::schemas::SCHEMAS_TOPIC;
+use kraft_output::grouped;
+use serde::Serialize;
+
+/// The ranges of offsets that are printed for one partition.
+const RANGES: usize = 4;
+
+/// The records that were acknowledged with `acks=all`, and not deleted since.
+#[derive(Debug, Default, Serialize)]
+pub struct Acknowledged {
+    /// Those that were found in the topics of clients. `null` if the cluster has no ledger.
+    pub records: Option<u64>,
+    pub lost: Vec<Loss>,
+    /// Whether a loss is no failure.
+    pub loss_allowed: bool,
+}
+
+/// What one partition has lost.
+#[derive(Debug, Serialize)]
+pub struct Loss {
+    pub topic: String,
+    pub partition: i32,
+    pub offsets: Vec<LostOffsets>,
+}
+
+#[derive(Debug, Serialize)]
+pub struct LostOffsets {
+    pub first: i64,
+    pub last: i64,
+}
+
+/// Whether brokers write the topic's records themselves: offsets of groups, states of transactions, schemas.
+pub(super) fn is_internal(topic: &str) -> bool {
+    CoordinatorKind::is_internal(topic) || topic == SCHEMAS_TOPIC
+}
+
+impl Acknowledged {
+    /// The line for a check that has found all of them.
+    pub(super) fn pass(&self) -> String {
+        match self.records {
+            None => "the replicas agree. An older kraft ran this cluster, and has not noted what it acknowledged".to_owned(),
+            Some(0) => "no acknowledged record is lost: the topics have none that were written with acks=all".to_owned(),
+            Some(1) => "1 acknowledged record is there".to_owned(),
+            Some(records) => format!("{} acknowledged records are all there", grouped(records)),
+        }
+    }
+}
+
+impl Loss {
+    /// `None` without spans. Those of different leader epochs are joined.
+    pub(super) fn of<'a>(
+        topic: &str,
+        partition: i32,
+        spans: impl Iterator<Item = &'a Span>,
+    ) -> Option<Loss> {
+        let mut ranges: Vec<Range<i64>> = spans.map(|span| span.from.0..span.to.0).collect();
+        ranges.sort_unstable_by_key(|range| range.start);
+        let mut offsets: Vec<LostOffsets> = Vec::new();
+        for Range { start, end } in ranges {
+            match offsets.last_mut() {
+                Some(before) if start <= before.last + 1 => before.last = before.last.max(end - 1),
+                _ => offsets.push(LostOffsets { first: start, last: end - 1 }),
+            }
+        }
+        (!offsets.is_empty()).then(|| Loss { topic: topic.to_owned(), partition, offsets })
+    }
+
+    /// `orders/0 has lost offsets 10 to 19`
+    pub fn text(&self) -> String {
+        let range = |&LostOffsets { first, last }: &LostOffsets| match first == last {
+            true => first.to_string(),
+            false => format!("{first} to {last}"),
+        };
+        let mut ranges = Vec::from_iter(self.offsets.iter().take(RANGES).map(range)).join(", ");
+        if self.offsets.len() > RANGES {
+            ranges += " and more";
+        }
+        let is_one = matches!(&self.offsets[..], [only] if only.first == only.last);
+        let noun = if is_one { "offset" } else { "offsets" };
+        format!("{}/{} has lost {noun} {ranges}", self.topic, self.partition)
+    }
+}
