@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use kraft_model::{NodeId, TopicId};
+use kraft_storage::descriptors::retry_for_descriptor;
 use tracing::warn;
 
 use super::{BEHIND, Entry, Fact, Ledger, entry};
@@ -16,6 +17,8 @@ pub(super) const SUM_AT: usize = 256 << 10;
 pub(super) const SPANS_PER_EPOCH: usize = 16;
 /// The pause after a write has failed.
 const RETRY: Duration = Duration::from_secs(1);
+/// As often as the checkpoints of the logs.
+const SYNC_AFTER: Duration = Duration::from_secs(5);
 
 pub struct LedgerWriter {
     dir: PathBuf,
@@ -27,6 +30,7 @@ pub struct LedgerWriter {
     unwritten: Vec<Entry>,
     /// Set while writes fail.
     retry_at: Option<Instant>,
+    sync_at: Option<Instant>,
     has_unsynced_deletion: bool,
 }
 
@@ -41,6 +45,7 @@ impl LedgerWriter {
             sum_at: SUM_AT,
             unwritten: Vec::new(),
             retry_at: None,
+            sync_at: None,
             has_unsynced_deletion: false,
         }
     }
@@ -58,9 +63,9 @@ impl LedgerWriter {
         }
     }
 
-    /// When a write that has failed is due again.
-    pub fn retry_at(&self) -> Option<Instant> {
-        self.retry_at
+    /// The time of the next sync, or of the next attempt after a failed write.
+    pub fn next_due(&self) -> Option<Instant> {
+        self.retry_at.into_iter().chain(self.sync_at).min()
     }
 
     /// Writes the new entries with one system call. `exists` says which topics the cluster still has.
@@ -70,9 +75,10 @@ impl LedgerWriter {
         if self.retry_at.map_or(self.unwritten.is_empty(), |at| now < at) {
             return;
         }
-        match self.append(exists) {
+        match retry_for_descriptor(|| self.append(exists)) {
             Ok(()) => {
                 self.unwritten.clear();
+                self.plan_sync(now);
                 if self.retry_at.take().is_some() {
                     // If it stays, `--verify` only doubts more than it must.
                     let _ = fs::remove_file(self.behind());
@@ -92,11 +98,27 @@ impl LedgerWriter {
         }
     }
 
-    /// The file, if it has a deletion that was not synced. A real power failure may take acknowledgements from the ledger,
-    /// but without a deletion the ledger would ask for records that are rightly gone.
-    pub fn take_unsynced(&mut self) -> Option<PathBuf> {
-        let is_due = self.unwritten.is_empty() && std::mem::take(&mut self.has_unsynced_deletion);
-        is_due.then(|| self.path.clone())
+    /// Starts the sync of the file in the background, if it is due. Only a real power failure needs that.
+    pub fn sync(&mut self, now: Instant) {
+        if self.sync_at.take_if(|at| *at <= now).is_none() {
+            return;
+        }
+        let paths = [self.path.clone(), self.dir.clone()];
+        drop(kraft_platform::spawn_blocking(move || {
+            for path in paths {
+                if let Err(error) = retry_for_descriptor(|| File::open(&path)?.sync_all()) {
+                    warn!(%error, path = %path.display(), "the ledger cannot be synced");
+                }
+            }
+        }));
+    }
+
+    /// Without an acknowledgement the ledger only misses a loss. Without a deletion it would ask for records that are
+    /// rightly gone, so that does not wait.
+    fn plan_sync(&mut self, now: Instant) {
+        let is_urgent = std::mem::take(&mut self.has_unsynced_deletion);
+        let at = if is_urgent { now } else { self.sync_at.unwrap_or(now + SYNC_AFTER) };
+        self.sync_at = Some(at).filter(|_| !kraft_storage::fs::skips_syncs());
     }
 
     /// It names the process, because the next one does not have the entries that wait.

@@ -1,6 +1,5 @@
 //! Keeps the ledger of a local cluster: what this shard acknowledges with `acks=all`, and what it deletes on purpose.
 
-use std::fs::File;
 use std::ops::Range;
 use std::time::Instant;
 
@@ -68,19 +67,14 @@ impl Core {
         ledger.write(self.now, &|topic| self.image.topic(topic).is_some());
     }
 
-    /// Ends the ledger's turn. Nothing waits for the sync.
     pub(crate) fn sync_ledger(&mut self) {
-        let unsynced = self.ledger.as_mut().and_then(LedgerWriter::take_unsynced);
-        let Some(path) = unsynced.filter(|_| !kraft_storage::fs::skips_syncs()) else { return };
-        drop(kraft_platform::spawn_blocking(move || {
-            if let Err(error) = File::open(&path).and_then(|file| file.sync_data()) {
-                tracing::warn!(%error, path = %path.display(), "the ledger cannot be synced");
-            }
-        }));
+        if let Some(ledger) = &mut self.ledger {
+            ledger.sync(self.now);
+        }
     }
 
     pub(super) fn ledger_due(&self) -> Option<Instant> {
-        self.ledger.as_ref()?.retry_at()
+        self.ledger.as_ref()?.next_due()
     }
 
     fn note(&mut self, id: TopicPartition, fact: Fact, offsets: Range<Offset>, except: &Spans) {
