@@ -42,6 +42,11 @@ fn replicas_and_the_controller_check_the_conditions_of_the_proof_of_replication(
 }
 
 #[test]
+fn the_quorum_checks_the_conditions_of_its_proof() {
+    assert_same("proofs/quorum", &["src/raft/proof"]);
+}
+
+#[test]
 fn a_condition_is_found_in_both_languages_and_a_mere_fact_is_not() {
     let python = "it.require(\n    \"one\",\n    x)\nit.given(\"a fact\", y)";
     let rust = "require(\"one\", x); assume(\"another fact\", y); fn require(name: &str) {}";

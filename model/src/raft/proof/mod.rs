@@ -8,6 +8,8 @@ mod elections;
 mod follower;
 mod leader;
 mod state;
+#[cfg(test)]
+mod tests;
 
 use super::{Effect, Message};
 use crate::{NodeId, Offset};

@@ -24,7 +24,7 @@ pub(in crate::raft) struct State {
     pub(super) end: LogEnd,
     pub(super) flushed: Offset,
     /// The log has no record of an earlier epoch than the node's from here on.
-    earlier_epochs_end: Offset,
+    pub(super) earlier_epochs_end: Offset,
     pub(super) snapshot: Option<SnapshotId>,
     pub(super) is_damaged: bool,
 }
