@@ -5,6 +5,7 @@ use std::fmt::{self, Debug};
 use serde::{Deserialize, Serialize};
 
 use super::{Answer, BatchSummary, ExtentLog, LogState, Mark, Replayable, Traced};
+use crate::log::VotersRecord;
 use crate::traced::digest_state;
 use crate::*;
 
@@ -99,6 +100,8 @@ machines! {
 pub struct WithLog<M> {
     pub machine: M,
     pub log: LogState,
+    /// See [`ExtentLog::voters`].
+    voters: Option<VotersRecord>,
 }
 
 /// The recorded data of a step, apart from the event.
@@ -125,7 +128,7 @@ impl<M> WithLog<M> {
         let name = M::name(&start);
         let mut log = ExtentLog::new(log);
         let machine = M::begin(rules, start, &mut log);
-        (name, WithLog { machine, log: log.state })
+        (name, WithLog { machine, log: log.state, voters: log.voters.get() })
     }
 
     fn step(
@@ -138,13 +141,14 @@ impl<M> WithLog<M> {
     {
         let RecordedStep { moved, answers, is_thorough } = recorded;
         let mut log = ExtentLog::new(std::mem::take(&mut self.log));
+        log.voters.set(self.voters);
         log.prepare(moved.as_ref(), answers);
         let mut fx = Vec::new();
         self.machine.step(&mut log, event, &mut fx);
         let effects = M::digest_effects(&fx);
         let state = digest_state(&self.machine, &log, is_thorough);
         let is_in_step = log.is_in_step();
-        self.log = log.state;
+        (self.log, self.voters) = (log.state, log.voters.get());
         (fx, StepResult { effects, state, is_in_step })
     }
 
@@ -152,7 +156,7 @@ impl<M> WithLog<M> {
     where
         M: Debug,
     {
-        let WithLog { machine, log } = self;
+        let WithLog { machine, log, .. } = self;
         if *log == LogState::default() {
             format!("{machine:#?}")
         } else {

@@ -19,8 +19,8 @@ pub struct ExtentLog {
     answers: RefCell<VecDeque<Answer>>,
     /// Whether the machine has called the log in another way than in the recording.
     is_lost: Cell<bool>,
-    /// The last answer about the voters. The machine asks after each change of the log.
-    voters: Cell<Option<VotersRecord>>,
+    /// The last answer about the voters, for the check of steps. The machine asks after each change of the log.
+    pub(crate) voters: Cell<Option<VotersRecord>>,
 }
 
 impl ExtentLog {

@@ -3,10 +3,14 @@
 use kraft_model::log::Log;
 use kraft_model::raft::VoterChange::{Add, Remove, Update};
 use kraft_model::raft::VoterChangeError as Refused;
-use kraft_model::raft::{Effect, ElectionDelay, Event, SnapshotId, Timer, Vote, VotersRecord};
-use kraft_model::{DirectoryId, Epoch, ErrorCode, NodeId, Offset, ReplicaKey};
+use kraft_model::raft::{
+    Effect, ElectionDelay, Event, Quorum, SnapshotId, Start, StoredState, Timer, Vote, VotersRecord,
+};
+use kraft_model::trace::{Answer, ExtentLog};
+use kraft_model::{DirectoryId, Epoch, ErrorCode, NodeId, Offset, ReplicaKey, Shipped};
 
 use super::cluster::{Cluster, MemoryLog, key, set};
+use crate::round_trip::assert_replays_with_log;
 
 const ELECTION: Timer = Timer::Election(ElectionDelay::Full);
 
@@ -430,4 +434,17 @@ fn an_observer_votes_if_the_candidate_knows_it_as_a_voter() {
     assert!(cluster.request_vote(4, vote_for(key(2), key(4))).granted);
     assert_eq!(cluster.election_timer(4), None, "it starts no election");
     assert!(cluster.node(4).timers.contains(&Timer::Retry));
+}
+
+#[test]
+fn the_replay_of_a_trace_judges_an_election_by_the_voters_of_the_log() {
+    let (me, stored) = (key(1), StoredState::default());
+    let record = |offset| Some(VotersRecord { offset, voters: set(&[1]) });
+    let (formatted, appended) = (record(VotersRecord::BOOTSTRAP), record(Offset(1)));
+    let mut log = ExtentLog::default();
+    log.prepare(None, vec![Answer::Voters(formatted), Answer::Voters(appended)]);
+    let machine = Quorum::new(Shipped, me, &[], stored, &log);
+    let start = Start { me, voters: set(&[]), stored, record: formatted };
+    let events = [Event::Started, Event::Timeout(ELECTION)];
+    assert!(assert_replays_with_log(start, machine, log, events).is_leader());
 }
