@@ -146,7 +146,7 @@ def administer(cluster, is_old):
         nobody = Shell(cluster, cluster.dir, "nobody")
         eventually("the brokers take a topic", lambda: nobody.attempt("topics", "create", "t", "-r2", "--dry-run", *cluster.target)[0] == 0)
         admin, ann = (log_in(cluster, name) for name in MECHANISMS)
-        cluster.target = ["--command-config", cluster.dir / "admin.conf"]
+        cluster.target = ["-b", cluster.servers(LOGINS, cluster.brokers), "--command-config", cluster.dir / "admin.conf"]
         the_system_is_known_without_a_permission([admin, ann], is_old)
         round_trip(cluster)
         admin("topics delete orders 007 null")

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 fn command(dir: &Path, line: &str) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_kraft"));
@@ -77,10 +77,24 @@ fn the_exit_code_says_whether_settings_are_sound_under_kafkas_rules() {
 }
 
 #[test]
-fn six_replicas_get_their_answer_from_the_argument() {
+fn six_replicas_get_their_answer_from_the_theorem() {
     let six = "durability --replication-factor 6 --racks east,west --set min.insync.replicas=4";
     let parts = ["3 brokers may lose data", "none has run for this size", "use 3 racks"];
     prints(0, &format!("{six} --survive 1 --survive-data-loss 3"), &parts);
+}
+
+#[test]
+fn power_failures_and_lost_disks_are_counted_apart() {
+    let tolerance = |options: &str| {
+        let line = format!("durability --replication-factor 4 --output json --set {options}");
+        let answer = serde_json::from_str::<Value>(&prints(0, &line, &[])).expect("JSON");
+        let keys = ["proved", "tolerated_lost_disks", "tolerates_all_power_failures"];
+        json!(keys.map(|key| &answer["answers"][0]["data_loss"][key]))
+    };
+    let flushed = "min.insync.replicas=2 --set log.flush=before-ack";
+    assert_eq!(tolerance("min.insync.replicas=2"), json!([true, 1, false]));
+    assert_eq!(tolerance(flushed), json!([true, 1, true]));
+    assert_eq!(tolerance(&format!("{flushed} --acks 1")), json!([false, null, false]));
 }
 
 #[test]

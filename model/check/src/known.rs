@@ -13,14 +13,12 @@ pub struct KnownViolation {
     pub models: &'static [&'static str],
 }
 
-const ALL: &[KnownViolation] = &[
-    KnownViolation {
-        rule: "D9",
-        invariant: "records are given up only if no replica has them and the topic allows it",
-        case: "only a broker of release 61297757 or earlier has the later part of a hole",
-        models: &["damage-repair", "damage-repair-compacted"],
-    },
-];
+const ALL: &[KnownViolation] = &[KnownViolation {
+    rule: "D9",
+    invariant: "records are given up only if no replica has them and the topic allows it",
+    case: "only a broker of release 61297757 or earlier has the later part of a hole",
+    models: &["damage-repair", "damage-repair-compacted"],
+}];
 
 /// The known violations beyond the bounds of the model with this name.
 pub fn known_violations(model: &str) -> impl Iterator<Item = &'static KnownViolation> {

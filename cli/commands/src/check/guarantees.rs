@@ -12,7 +12,7 @@ pub(super) fn text(outcomes: &[Outcome]) -> String {
         let Guarantee { statement, basis, assumptions, function, file, .. } = guarantee;
         let basis = match basis {
             Basis::Proved => {
-                "proved by induction; the models check the code's steps against the proof"
+                "the protocol is proved; these models check the code's steps against the proof"
                     .to_owned()
             }
             Basis::Bounded(bounds) => {

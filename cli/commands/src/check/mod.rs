@@ -273,6 +273,34 @@ mod tests {
     }
 
     #[test]
+    fn a_tier_ends_with_the_guarantees_and_names_only_its_failed_models() {
+        let mut models = kraft_check::models();
+        models.retain(|model| ["cleaner-times", "replica-producer"].contains(&model.name));
+        let mut jobs = Vec::from_iter(models.into_iter().map(run::Job::from));
+        let text =
+            |jobs: &[run::Job], states, lines| show::tier(&run::all(jobs, 1, states, lines), lines);
+        let verdict = |text: &str, guarantee: &str| {
+            let row = text.lines().find(|line| line.contains(guarantee)).expect(guarantee);
+            row.split("  ").next().unwrap_or_default().to_owned()
+        };
+        let held = text(&jobs, usize::MAX, Lines::OfFailures);
+        assert_eq!(verdict(&held, "acks=all"), "holds");
+        assert_eq!(verdict(&held, "The quorum has"), "not checked");
+        assert!(!held.contains("replica-producer"), "{held}");
+        assert!(text(&jobs, usize::MAX, Lines::OfAll).contains("replica-producer"));
+
+        let stopped = text(&jobs, 10, Lines::OfFailures);
+        assert_eq!(verdict(&stopped, "acks=all"), "UNFINISHED");
+        assert!(stopped.contains("replica-producer"), "{stopped}");
+
+        let bug = mutations("join-below-high-watermark", &[]).expect("a model searches for it");
+        jobs.extend(bug.into_iter().map(run::Job::from));
+        let failed = text(&jobs, usize::MAX, Lines::OfFailures);
+        assert_eq!(verdict(&failed, "acks=all"), "FAILED");
+        assert_eq!(verdict(&failed, "Compaction keeps"), "holds");
+    }
+
+    #[test]
     fn each_model_searches_for_a_bug_only_once() {
         let mut all: Vec<_> =
             kraft_check::mutations().iter().map(|it| (it.bug.name(), it.model)).collect();

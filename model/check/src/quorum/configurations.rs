@@ -251,12 +251,11 @@ const TWO_OBSERVERS: Bounds = Bounds { epochs: 1, checks_voter_sets: true, ..THR
 /// log.
 pub(super) const WIPED: Bounds = Bounds { name: "quorum-wiped", wipes: 1, ..NO_FAULTS };
 
-/// A node loses the end of its log, from any record on. It must not vote until it has fetched those records again.
-pub(super) const DAMAGED: Bounds = Bounds { name: "quorum-damaged", damages: 1, ..NO_FAULTS };
+/// Twice a node loses the end of its log, from any record on. It must not vote until it has fetched those records again.
+pub(super) const DAMAGED: Bounds = Bounds { name: "quorum-damaged", damages: 2, ..NO_FAULTS };
 
-/// Five voters, of which two may lack a committed record, and two may elect each other.
-const FIVE_VOTERS: Bounds =
-    Bounds { name: "quorum-five-voters", records: 0, timeouts: 2, ..NO_FAULTS };
+/// Five voters, of which two may lack a committed record.
+pub(super) const FIVE_VOTERS: Bounds = Bounds { name: "quorum-five-voters", ..NO_FAULTS };
 
 /// A node from outside the cluster sends any messages, and they have no effect.
 pub(super) const STRANGERS: Bounds =

@@ -2,8 +2,8 @@
 //! holds with it.
 
 use super::configurations::{
-    ELECTION, FOUR_AND_ONE, LIES, MISSED_VOTER, NO_FAULTS, OBSERVER_ELECTED, PREVOTE, RECONFIG,
-    SNAPSHOT, STRANGERS, THREE_AND_TWO, WIPED,
+    ELECTION, FIVE_VOTERS, FOUR_AND_ONE, LIES, MISSED_VOTER, NO_FAULTS, OBSERVER_ELECTED, PREVOTE,
+    RECONFIG, SNAPSHOT, STRANGERS, THREE_AND_TWO, WIPED,
 };
 use super::{Action, Bounds, Delivery, QuorumModel, Reductions};
 use crate::{Mutated, Mutation, mutated};
@@ -114,6 +114,7 @@ fn of_elections() -> Vec<Mutation> {
         mutation!(VoteBeforeDurable is killed by Bounds { crashes: 1, ..TWO_CANDIDATES }),
         mutation!(VoteTwice is killed by TWO_CANDIDATES),
         mutation!(SkipLogUpToDate is killed by NO_FAULTS),
+        mutation!(SkipLogUpToDate is killed among 5 by FIVE_VOTERS),
         mutation!(CompareLogMemberwise is killed by Bounds { records: 2, checks_electability: true, ..NO_FAULTS }),
         mutation!(StaleVoteCounts is killed by LATE_VOTE),
         mutation!(MajorityIsHalf is killed by NO_FAULTS),
@@ -263,11 +264,11 @@ fn of_voter_steps() -> Vec<(Mutation, &'static str)> {
             "a leader changes the voters only after the last change is committed",
         ),
         (
-            mutation!(ReconfigureBeforeCommit leaves the proof among 4 in RECONFIG),
+            mutation!(ReconfigureBeforeCommit leaves the proof among 4 in TRUNCATED_VOTERS),
             "a leader changes the voters only after a commit in its epoch",
         ),
         (
-            mutation!(VotersOnCommit leaves the proof among 4 in RECONFIG),
+            mutation!(VotersOnCommit leaves the proof among 4 in TRUNCATED_VOTERS),
             "the voters in force are those of the log",
         ),
         (
