@@ -43,6 +43,14 @@ struct Stranded {
     findings: Findings,
 }
 
+impl Stranded {
+    fn finding(&self) -> Option<String> {
+        let Findings { broken, departure } = self.findings;
+        let broken = broken.map(|condition| format!("breaks the condition: {condition}"));
+        broken.or(departure.map(|departure| format!("leaves the proof: {}", departure.describe())))
+    }
+}
+
 fn own(state: &AnyState) -> &AnyState {
     state.downcast::<Stranded>().map_or(state, |stranded| &stranded.state)
 }
@@ -130,14 +138,9 @@ impl AnyModel for Refining {
 
     fn describe_step(&self, before: &AnyState, action: &AnyAction, after: &AnyState) -> String {
         let text = self.model.describe_step(own(before), action, own(after));
-        match after.downcast::<Stranded>().map(|stranded| stranded.findings) {
-            Some(Findings { broken: Some(condition), .. }) => {
-                format!("{text}\nthis breaks the condition: {condition}")
-            }
-            Some(Findings { departure: Some(departure), .. }) => {
-                format!("{text}\nthis leaves the proof: {}", departure.describe())
-            }
-            _ => text,
+        match after.downcast::<Stranded>().and_then(Stranded::finding) {
+            Some(finding) => format!("{text}\nthis {finding}"),
+            None => text,
         }
     }
 
@@ -150,6 +153,8 @@ impl AnyModel for Refining {
     }
 
     fn evidence(&self, state: &AnyState) -> Vec<String> {
-        self.model.evidence(own(state))
+        // The wrong step may be one of the given ones, which are not described.
+        let finding = state.downcast::<Stranded>().and_then(Stranded::finding);
+        finding.map_or_else(|| self.model.evidence(state), |it| vec![format!("a step {it}")])
     }
 }
