@@ -6,9 +6,9 @@ use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 
 use super::state::Budget;
 use super::{
-    ACKNOWLEDGED, Action, DEPOSED, ELR_KEPT, FAILOVER_COMMITS, ISR_REGROWN, LATER_LEADER,
-    LONGEST_LOG, MOVED, PREFERRED_AGAIN, REPEATED, Receiver, SENT_AGAIN, STALE_BROKER,
-    STALE_LEADER, UNREGISTERED_LEADER, Witness,
+    ACKNOWLEDGED, ADDED_IN_ISR, Action, DEPOSED, ELR_KEPT, FAILOVER_COMMITS, ISR_REGROWN,
+    LATER_LEADER, LONGEST_LOG, MOVED, PREFERRED_AGAIN, REPEATED, Receiver, SENT_AGAIN,
+    STALE_BROKER, STALE_LEADER, UNREGISTERED_LEADER, Witness,
 };
 
 /// One configuration of the model.
@@ -224,6 +224,17 @@ const OUTAGE: ClusterModel = ClusterModel {
     ..NO_FAULTS
 };
 
+/// A move waits for a fenced broker. A new target drops the replica that it has added, which may be in the ISR by then.
+const RETARGETED: ClusterModel = ClusterModel {
+    name: "cluster-retargeted",
+    targets: &[Some(&[0, 1, 2]), Some(&[0, 1])],
+    faulty: &[],
+    min_isr: 1,
+    opening: &[Action::ExpireSession { broker: 1 }, Action::Reassign],
+    witnesses: &[ADDED_IN_ISR],
+    ..CANCEL
+};
+
 /// A leader is fenced, and gets its leadership back while its successor may still take records.
 const PREFERRED: ClusterModel = ClusterModel {
     name: "cluster-preferred",
@@ -271,6 +282,7 @@ pub(super) fn configurations() -> Vec<Configuration> {
         configuration!(FAILOVERS, Tier::Quick),
         configuration!(CRASHES, Tier::Quick),
         configuration!(FRESH, Tier::Quick),
+        configuration!(RETARGETED, Tier::Quick),
         configuration!(PREFERRED, Tier::Quick),
         configuration!(UNREGISTERED, Tier::Quick),
         configuration!(NEIGHBOUR, Tier::Quick),

@@ -248,6 +248,11 @@ pub(super) const STALE_BROKER: Witness =
         })
     });
 
+pub(super) const ADDED_IN_ISR: Witness =
+    ("a replica is in the ISR while its move goes on", |_, state| {
+        !state.partition().adding.intersect(&state.partition().isr).is_empty()
+    });
+
 pub(super) const PREFERRED_AGAIN: Witness =
     ("the preferred replica leads again, with an acknowledged record", |_, state| {
         let partition = state.partition();
