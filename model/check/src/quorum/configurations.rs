@@ -117,6 +117,10 @@ pub(super) const SNAPSHOT: Bounds =
 
 const SNAPSHOT_FULL: Bounds = Bounds { name: "quorum-snapshot-wide", epochs: 2, ..SNAPSHOT };
 
+/// A node learns of a change of the voters from a snapshot.
+const SNAPSHOT_VOTERS: Bounds =
+    Bounds { name: "quorum-snapshot-voters", snapshots: 1, ..RECONFIG };
+
 /// A voter is added and a voter is removed in one epoch.
 pub(super) const RECONFIG: Bounds = Bounds {
     name: "quorum-reconfig",
@@ -298,6 +302,7 @@ pub(crate) fn configurations() -> Vec<Configuration> {
         configuration!(QuorumModel::<3>::new(PREVOTE), Tier::Quick),
         configuration!(QuorumModel::<3>::new(SNAPSHOT), Tier::Quick),
         configuration!(QuorumModel::<4>::new(RECONFIG), Tier::Quick),
+        configuration!(QuorumModel::<3>::new(SNAPSHOT_VOTERS), Tier::Quick),
         configuration!(QuorumModel::<3>::new(DESCRIBED), Tier::Quick),
         configuration!(QuorumModel::<2>::new(OBSERVER_CRASHES), Tier::Quick),
         configuration!(QuorumModel::<3>::new(MISSED_VOTER), Tier::Quick),
