@@ -37,6 +37,7 @@ def main() -> int:
         parts = {
             "obligations are proved": prover.obligations(),
             "steps and starts are possible": prover.possibilities(),
+            "invariants and stories say something": prover.contents(),
             "conditions are needed": prover.necessities(),
         }
         if not all(report(name, what, results, options.examples) for what, results in parts.items()):

@@ -73,6 +73,8 @@ class Function:
     """A function, or a relation if its values are `Bool`. Each part of a protocol's state is one."""
 
     value_at: Callable[..., Term]
+    signature: Sequence[Sort] = ()
+    """Only of a function that was declared."""
 
     def __call__(self, *arguments: Term) -> Term:
         return self.value_at(*arguments)
@@ -101,7 +103,7 @@ def declare(name: str, *signature: Sort) -> Function:
     *domain, result = signature
     name = f"|{name}.|"  # No word of SMT-LIB looks like this.
     symbol = Symbol(name, f"(declare-fun {name} ({' '.join(sort.name for sort in domain)}) {result.name})")
-    return Function(lambda *arguments: apply(symbol, result, *arguments))
+    return Function(lambda *arguments: apply(symbol, result, *arguments), signature)
 
 
 def constant(name: str, sort: Sort) -> Term:

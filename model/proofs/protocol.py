@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Generic, TypeVar
 
-from .logic import Function, Sort, Term, constant, declare
+from .logic import TRUE, Function, Sort, Term, constant, declare
 
 State = TypeVar("State")
 InvariantsAbout = Callable[[State, Term], Mapping[str, Term]]
@@ -14,18 +14,19 @@ InvariantsAbout = Callable[[State, Term], Mapping[str, Term]]
 class Step:
     """Collects the conditions under which a step can be taken."""
 
-    def __init__(self) -> None:
+    def __init__(self, label: str = "chosen") -> None:
+        self.label = label
         self.conditions: dict[str, Term] = {}
         self.recalled: list[tuple[InvariantsAbout[Any], Term]] = []
         self.lemmas: dict[str, Term] = {}
 
     def choose(self, name: str, sort: Sort) -> Term:
         """Any value that meets the step's conditions."""
-        return constant(f"chosen {name}", sort)
+        return constant(f"{self.label} {name}", sort)
 
     def choose_function(self, name: str, *signature: Sort) -> Function:
         """Any function or set that meets the step's conditions."""
-        return declare(f"chosen {name}", *signature)
+        return declare(f"{self.label} {name}", *signature)
 
     def require(self, rule: str, formula: Term) -> None:
         """A rule of the code. model/src/proof checks it under the same name, at each step of the real machine."""
@@ -62,6 +63,14 @@ class Steps(Generic[State]):
 
 
 @dataclass(frozen=True)
+class Scene(Generic[State]):
+    """A step of a story, and what must be true after it."""
+
+    step: str
+    leads_to: Callable[[State], Term] = lambda _: TRUE
+
+
+@dataclass(frozen=True)
 class Protocol(Generic[State]):
     name: str
     sorts: Sequence[Sort]
@@ -74,6 +83,8 @@ class Protocol(Generic[State]):
     """By their sentences. The theorems are among them."""
     is_of_interest: Callable[[State], Term]
     """The theorems say something about such a state. Each step must be possible in one."""
+    story: Sequence[Scene[State]]
+    """A run from the start that must be possible."""
     on_demand: Mapping[InvariantsAbout[State], Sort] = field(default_factory=dict)
     """More invariants, for each value of a sort. With a quantifier they would leave the decidable fragment. So they are proved
     for one unknown value, and used only for that and for the values that a step recalls."""

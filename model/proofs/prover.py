@@ -7,6 +7,7 @@ from typing import Generic
 from .logic import Term, all_of, constant
 from .protocol import Protocol, State, Step
 from .solver import Answer, decide, find_example
+from .story import formulas_of_story
 
 
 @dataclass(frozen=True)
@@ -86,6 +87,12 @@ class Prover(Generic[State]):
         for step in self.transitions:
             known = [*step.known, self.protocol.is_of_interest(state), *step.conditions.values()]
             yield self.show_possible(f"'{step.name}' is possible", *known)
+
+    def contents(self) -> Iterator[Result]:
+        """An invariant that is always true says nothing. Nor does one about states that no run reaches."""
+        for sentence, invariant in self.invariants.items():
+            yield self.show_possible(f"'{sentence}' can be false", ~invariant)
+        yield self.show_possible("the story can happen", *formulas_of_story(self.protocol))
 
     def necessities(self) -> Iterator[Result]:
         """Without any one of the conditions, a step breaks an invariant."""

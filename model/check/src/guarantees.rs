@@ -41,15 +41,15 @@ pub const GUARANTEES: &[Guarantee] = &[
     Guarantee {
         statement: "A record acknowledged with acks=all is on every replica that can be elected.",
         basis: Basis::Proved,
-        assumptions: "no unclean election; a broker notices that it has lost data",
+        assumptions: "fewer than min.insync.replicas brokers lose data, and they notice it; no unclean election",
         function: "next_high_watermark",
         file: "replica/leader.rs",
         families: &["replica", "cluster"],
     },
     Guarantee {
-        statement: "A replica that can be elected remains.",
+        statement: "A replica with all acknowledged records remains eligible as the leader.",
         basis: Basis::Proved,
-        assumptions: "the same, and fewer than min.insync.replicas brokers lose data",
+        assumptions: "the same",
         function: "update_elr",
         file: "metadata/partition/change.rs",
         families: &["controller", "cluster"],

@@ -59,8 +59,9 @@ impl Waiting {
         self.0.iter().map(|waiter| waiter.end)
     }
 
-    pub(super) fn requests(&self) -> Vec<RequestId> {
-        self.0.iter().map(|waiter| waiter.request).collect()
+    /// Each request, with the offset for which it waits.
+    pub(super) fn requests(&self) -> Vec<(RequestId, Offset)> {
+        self.0.iter().map(|waiter| (waiter.request, waiter.end)).collect()
     }
 
     pub(super) fn len(&self) -> usize {

@@ -100,8 +100,8 @@ machines! {
 pub struct WithLog<M> {
     pub machine: M,
     pub log: LogState,
-    /// See [`ExtentLog::voters`].
-    voters: Option<VotersRecord>,
+    /// The log's last answer about the voters.
+    pub voters: Option<VotersRecord>,
 }
 
 /// The recorded data of a step, apart from the event.

@@ -228,7 +228,16 @@ fn what_cannot_be_checked_is_no_pass() {
     fs::remove_dir_all(ledger).expect("the directory is ours");
     assert_ends(&kafka.attempt("status --verify"), 1, "does not exist");
     kafka.run("down");
-    assert_ends(&kafka.attempt("status --verify"), 0, "An older kraft ran this cluster");
+    assert_ends(&kafka.attempt("status --verify"), 1, "does not exist");
+}
+
+#[test]
+fn a_loss_is_not_named_as_complete_if_a_log_cannot_be_read_to_its_end() {
+    let kafka = single();
+    kafka.write_thirty();
+    kafka.run("down");
+    kafka.flip(1, "t-0", 1, IN_RECORDS);
+    assert_lost(&kafka, "t/0 has lost offset 10, and perhaps more that cannot be checked");
 }
 
 /// Plays the story that `kraft durability` tells for a row of the table in docs/durability.md.

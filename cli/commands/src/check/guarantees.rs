@@ -12,7 +12,7 @@ pub(super) fn text(outcomes: &[Outcome]) -> String {
         let Guarantee { statement, basis, assumptions, function, file, .. } = guarantee;
         let basis = match basis {
             Basis::Proved => {
-                "the protocol is proved; these models check the code's steps against the proof"
+                "the protocol is proved; the code's steps are checked against the proof within bounds"
                     .to_owned()
             }
             Basis::Bounded(bounds) => {

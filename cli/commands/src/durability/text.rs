@@ -196,10 +196,8 @@ fn coverage(settings: &Settings, answer: &Answer) -> Option<String> {
         return None;
     }
     let mut text = String::from(match is_proved(settings) {
-        true => "the theorem about replication rules out a loss with fewer faults",
-        false => {
-            "no theorem covers these settings. Their rules should allow no loss with fewer faults"
-        }
+        true => "the theorem about replication rules out a loss if fewer brokers lose data",
+        false => "no theorem covers these settings. Their rules should allow no milder loss",
     });
     if answer.evidence == Evidence::Argument {
         text += &format!(

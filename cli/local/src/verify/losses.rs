@@ -27,6 +27,9 @@ pub struct Loss {
     pub topic: String,
     pub partition: i32,
     pub offsets: Vec<LostOffsets>,
+    /// Other records are neither found nor known to be lost, such as those behind a damaged batch.
+    #[serde(skip)]
+    pub may_be_more: bool,
 }
 
 #[derive(Debug, Serialize)]
@@ -44,8 +47,7 @@ impl Acknowledged {
     /// The line for a check that has found all of them.
     pub(super) fn pass(&self) -> String {
         match self.records {
-            None => "the replicas agree. An older kraft ran this cluster, and has not noted what it acknowledged".to_owned(),
-            Some(0) => "no acknowledged record is lost: the topics have none that were written with acks=all".to_owned(),
+            None | Some(0) => "no acknowledged record is lost: the topics have none that were written with acks=all".to_owned(),
             Some(1) => "1 acknowledged record is there".to_owned(),
             Some(records) => format!("{} acknowledged records are all there", grouped(records)),
         }
@@ -58,6 +60,7 @@ impl Loss {
         topic: &str,
         partition: i32,
         spans: impl Iterator<Item = &'a Span>,
+        may_be_more: bool,
     ) -> Option<Loss> {
         let mut ranges: Vec<Range<i64>> = spans.map(|span| span.from.0..span.to.0).collect();
         ranges.sort_unstable_by_key(|range| range.start);
@@ -68,7 +71,12 @@ impl Loss {
                 _ => offsets.push(LostOffsets { first: start, last: end - 1 }),
             }
         }
-        (!offsets.is_empty()).then(|| Loss { topic: topic.to_owned(), partition, offsets })
+        (!offsets.is_empty()).then(|| Loss {
+            topic: topic.to_owned(),
+            partition,
+            offsets,
+            may_be_more,
+        })
     }
 
     /// `orders/0 has lost offsets 10 to 19`
@@ -80,6 +88,8 @@ impl Loss {
         let mut ranges = Vec::from_iter(self.offsets.iter().take(RANGES).map(range)).join(", ");
         if self.offsets.len() > RANGES {
             ranges += " and more";
+        } else if self.may_be_more {
+            ranges += ", and perhaps more that cannot be checked";
         }
         let is_one = matches!(&self.offsets[..], [only] if only.first == only.last);
         let noun = if is_one { "offset" } else { "offsets" };

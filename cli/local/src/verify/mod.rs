@@ -43,8 +43,6 @@ use snapshot::{ClusterSnapshot, Known};
 
 use kraft_output::Failure;
 
-use crate::cluster::SupervisorState;
-
 /// Every batch of a log follows the one before it, and its records match its header.
 const WHOLE: &str = "logs are undamaged";
 
@@ -58,7 +56,7 @@ pub async fn verify(local: ClusterRef<'_>, depth: Depth) -> Result<Report, Failu
         ("storage", vec![(WHOLE, "batches")]),
     ]);
     // First: all that it has was acknowledged before any log is read.
-    let ledger = read_ledger(local, &mut report)?;
+    let ledger = read_ledger(local, &mut report);
     let mut patience = Patience::with(local)?;
     let snapshot = settled_snapshot(local, &ledger, &mut patience).await?;
     check_metadata(&snapshot, &mut report);
@@ -66,7 +64,7 @@ pub async fn verify(local: ClusterRef<'_>, depth: Depth) -> Result<Report, Failu
     Ok(report)
 }
 
-fn read_ledger(local: ClusterRef<'_>, report: &mut Report) -> Result<Ledger, Failure> {
+fn read_ledger(local: ClusterRef<'_>, report: &mut Report) -> Ledger {
     const SUBJECT: &str = "the acknowledged records";
     let dir = ledger_dir(local.dir);
     match Ledger::read(&dir) {
@@ -76,18 +74,17 @@ fn read_ledger(local: ClusterRef<'_>, report: &mut Report) -> Result<Ledger, Fai
                 let why = "is damaged, or a broker could not write to it; to begin a new ledger, delete it while the cluster is down";
                 report.cannot_check(SUBJECT, format!("{} {why}", dir.display()));
             }
-            return Ok(ledger);
+            return ledger;
         }
         Err(error) if error.kind() != ErrorKind::NotFound => {
             report.cannot_check(SUBJECT, format!("cannot read {}: {error}", dir.display()));
         }
-        Err(_) if SupervisorState::load(local.dir)?.running().is_some() => {
-            let why = "does not exist: the nodes are of an older kraft, or it was deleted; run 'kraft down' and 'kraft up'";
+        Err(_) => {
+            let why = "does not exist: an older kraft ran this cluster, or it was deleted; 'kraft down' and 'kraft up' begin a new one";
             report.cannot_check(SUBJECT, format!("{} {why}", dir.display()));
         }
-        Err(_) => {}
     }
-    Ok(Ledger::default())
+    Ledger::default()
 }
 
 async fn settled_snapshot(

@@ -131,7 +131,7 @@ impl Found {
         }
         let topic = &image.topic(id.topic)?.name;
         report.count_acknowledged(acknowledged.records, is_internal(topic));
-        Loss::of(topic, id.partition, acknowledged.losses())
+        Loss::of(topic, id.partition, acknowledged.losses(), acknowledged.doubt().is_some())
     }
 }
 

@@ -43,7 +43,7 @@ impl History {
         for replayed in Merged::new(recordings) {
             let Replayed { node, entry, what, after, .. } =
                 replayed.map_err(|error| error.to_string())?;
-            let AnyMachine::Quorum(WithLog { machine, log }) = after else { continue };
+            let AnyMachine::Quorum(WithLog { machine, log, .. }) = after else { continue };
             let step = Step { node, entry, what, machine, log };
             let end = ends.insert(node, step.log.end).unwrap_or_default();
             history.note_voters(&step);

@@ -106,7 +106,7 @@ impl History {
                     seen = machine.committed().end;
                     history.committed(machine.committed())?;
                 }
-                AnyMachine::Replica(WithLog { machine, log }) if name == replica => {
+                AnyMachine::Replica(WithLog { machine, log, .. }) if name == replica => {
                     let step = Step { node, entry, what, machine, log };
                     history.add_offsets(&step);
                     history.lines.push(Line::Stepped(Box::new(step)));

@@ -2,8 +2,8 @@
 
 use std::fmt::Write;
 
-use crate::Checked;
 use crate::scene::Scene;
+use crate::{Checked, StepCheck};
 
 use super::config::ControllerModel;
 use super::data::BROKERS;
@@ -62,6 +62,11 @@ impl Checked for ControllerModel {
 
     fn rule_of(&self, property: &str) -> &'static str {
         invariants::rule(property)
+    }
+
+    /// Its brokers may lose more than the theorem allows.
+    fn step_check(&self) -> StepCheck {
+        StepCheck::MayDepart
     }
 }
 

@@ -118,8 +118,7 @@ pub(super) const SNAPSHOT: Bounds =
 const SNAPSHOT_FULL: Bounds = Bounds { name: "quorum-snapshot-wide", epochs: 2, ..SNAPSHOT };
 
 /// A node learns of a change of the voters from a snapshot.
-const SNAPSHOT_VOTERS: Bounds =
-    Bounds { name: "quorum-snapshot-voters", snapshots: 1, ..RECONFIG };
+const SNAPSHOT_VOTERS: Bounds = Bounds { name: "quorum-snapshot-voters", snapshots: 1, ..RECONFIG };
 
 /// A voter is added and a voter is removed in one epoch.
 pub(super) const RECONFIG: Bounds = Bounds {

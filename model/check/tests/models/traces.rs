@@ -171,7 +171,7 @@ fn replaying_a_replica_leads_to_the_same_digests_and_the_same_log() {
     let Some(AnyMachine::Replica(replayed)) = replay.machine("orders-0") else {
         panic!("a replica is replayed as one");
     };
-    assert_eq!(*replayed, WithLog { machine: replica, log });
+    assert_eq!(*replayed, WithLog { machine: replica, log, voters: None });
 }
 
 #[test]

@@ -169,6 +169,7 @@ pub(crate) fn hand_over(
         "a resignation names the present leader epoch",
         (partition.leader, partition.leader_epoch) == (Some(sender), report.leader_epoch),
     );
+    // A leader that succeeds itself only begins a new epoch, which any change may do.
     require(
         "a successor is registered with the broker epoch in the resignation",
         successor == sender || brokers.epoch(successor).is_some_and(is_named),

@@ -2,7 +2,7 @@
 
 use crate::metadata::{Finding, IsrProposal};
 use crate::proof::{Departure, assume, depart, require};
-use crate::replica::{Acks, Effect, FetchOutcome, FetchPosition};
+use crate::replica::{Acks, Effect, FetchOutcome, FetchPosition, RequestId};
 use crate::{EpochEnd, LeaderEpoch, NodeId};
 
 use super::{Input, Position, State, Step};
@@ -152,22 +152,40 @@ impl Step<'_> {
 
     pub(super) fn acknowledge(&self) {
         let Step { before, after, .. } = self;
-        let is_weak = |id: &u64| match self.input {
-            Input::Append { request, acks, .. } if request == *id => acks != Acks::All,
-            _ => before.weak_requests.contains(id),
+        let is_weak = |id: RequestId| match self.input {
+            Input::Append { request, acks, .. } if request == id => acks != Acks::All,
+            _ => before.weak_requests.iter().any(|it| it.0 == id),
+        };
+        // The end of a duplicate's original is not known here, but its first record is.
+        let end_of = |id: RequestId| match self.input {
+            Input::Append { request, .. } if request == id => {
+                Some(after.end).filter(|&end| end > before.end)
+            }
+            _ => before.strong_requests.iter().find(|it| it.0 == id).map(|it| it.1),
         };
         // M2: the responses of a mirror topic name the end of the log, and no record.
         let names_end =
             before.is_mirror || matches!(self.input, Input::Append { is_mirrored: true, .. });
-        let is_committed = |effect: &Effect| match effect {
+        let is_committed = |effect: &Effect| match *effect {
             Effect::ProduceResponse { request, result: Ok(appended) } if !is_weak(request) => {
-                after.leads() && (names_end || appended.base < after.high_watermark)
+                let has_first = names_end || appended.base < after.high_watermark;
+                let has_last = end_of(request).is_none_or(|end| end <= after.high_watermark);
+                after.leads() && has_first && has_last
+            }
+            _ => true,
+        };
+        let waits_for_all = match self.input {
+            Input::Append { request, .. } => {
+                let waiting = after.strong_requests.iter().rfind(|it| it.0 == request);
+                waiting.is_none_or(|it| end_of(request).is_none_or(|end| it.1 >= end))
             }
             _ => true,
         };
         require(
             "acks=all is acknowledged only below the high watermark",
-            self.effects.iter().all(is_committed) && after.weak_requests.iter().all(is_weak),
+            self.effects.iter().all(is_committed)
+                && waits_for_all
+                && after.weak_requests.iter().all(|it| is_weak(it.0)),
         );
     }
 

@@ -33,7 +33,9 @@ pub(super) struct State {
     /// The proposal whose members the high watermark waits for.
     proposal: Option<IsrProposal>,
     /// The requests that wait for a flush, and for no commit.
-    weak_requests: Vec<RequestId>,
+    weak_requests: Vec<(RequestId, Offset)>,
+    /// The requests that wait for a commit, with the ends of their records.
+    strong_requests: Vec<(RequestId, Offset)>,
     /// The follower for which it has resigned in this epoch.
     successor: Option<(NodeId, BrokerEpoch)>,
     /// The cluster's format level has objections.
@@ -116,6 +118,7 @@ impl State {
                 .collect(),
             proposal: leader.and_then(|it| it.proposal.proposed().copied()),
             weak_requests: leader.map(|it| it.waiting.flush.requests()).unwrap_or_default(),
+            strong_requests: leader.map(|it| it.waiting.commit.requests()).unwrap_or_default(),
             successor: resigned
                 .filter(|(epoch, ..)| *epoch == replica.view.partition.leader_epoch)
                 .map(|(_, holder, epoch)| (holder, epoch)),
