@@ -28,6 +28,7 @@ mod quorum;
 mod reconfigure;
 mod role;
 mod snapshot;
+mod step;
 mod traced;
 mod transition;
 mod view;

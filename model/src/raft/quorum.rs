@@ -1,6 +1,5 @@
 //! The machine: its state, what it does after a restart, and which function handles which event.
 
-use super::proof::{Input, State, Step};
 use super::role::{Contact, FetchState, Follower, Leader, Role};
 use super::voters::{VoterSet, position, same_voter};
 use super::{Effect, Effects, ElectionDelay, Event, Gate, Message, RaftLog, StoredState, Timer};
@@ -47,7 +46,7 @@ pub struct Quorum<R> {
 pub(super) struct Io<'a, L: RaftLog> {
     pub(super) log: &'a mut L,
     pub(super) fx: &'a mut Effects<L::Batch>,
-    truncated_to: Option<Offset>,
+    pub(super) truncated_to: Option<Offset>,
 }
 
 impl<L: RaftLog> Io<'_, L> {
@@ -146,24 +145,7 @@ impl<R: Rules> Quorum<R> {
         };
     }
 
-    /// Handles one event, and appends the resulting effects to `fx`.
-    pub fn step<L: RaftLog>(
-        &mut self,
-        log: &mut L,
-        event: Event<L::Batch>,
-        fx: &mut Effects<L::Batch>,
-    ) {
-        let checks = self.rules.checks_steps();
-        let known = checks.then(|| (State::of(self, log), Input::of(&event, log), fx.len()));
-        let mut io = Io { log, fx, truncated_to: None };
-        self.handle(&mut io, event);
-        if let Some((before, input, first)) = known.filter(|_| !io.log.has_failed()) {
-            let (after, truncated_to) = (State::of(self, io.log), io.truncated_to);
-            Step { before, input, after, effects: &fx[first..], truncated_to }.check();
-        }
-    }
-
-    fn handle<L: RaftLog>(&mut self, io: &mut Io<'_, L>, event: Event<L::Batch>) {
+    pub(super) fn handle<L: RaftLog>(&mut self, io: &mut Io<'_, L>, event: Event<L::Batch>) {
         variants::note(&event);
         match event {
             Event::Started => self.on_started(io),

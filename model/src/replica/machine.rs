@@ -9,7 +9,6 @@ use crate::{
 };
 
 use super::progress::Progress;
-use super::proof::{Input, State, Step};
 use super::role::{Follower, Leader, Role};
 use super::{DataLog, Effect, Effects, EndedTransaction, Event, Producers, Timer, View};
 
@@ -111,19 +110,12 @@ impl<R: Rules> Replica<R> {
         Replica { ending, ..self }
     }
 
-    /// Handles one event, and appends the resulting effects to `fx`.
-    pub fn step<L: DataLog>(&mut self, log: &mut L, event: Event<L::Batch>, fx: &mut Effects) {
-        if !self.rules.checks_steps() {
-            return self.handle(log, event, fx);
-        }
-        let (before, input, first) = (State::of(self, log), Input::of(&event, log), fx.len());
-        self.handle(log, event, fx);
-        if !log.has_failed() {
-            Step { before, input, after: State::of(self, log), effects: &fx[first..] }.check();
-        }
-    }
-
-    fn handle<L: DataLog>(&mut self, log: &mut L, event: Event<L::Batch>, fx: &mut Effects) {
+    pub(super) fn handle<L: DataLog>(
+        &mut self,
+        log: &mut L,
+        event: Event<L::Batch>,
+        fx: &mut Effects,
+    ) {
         variants::note(&event);
         if let Event::Timeout(timer) = &event {
             variants::note(timer);

@@ -30,6 +30,7 @@ mod recovery;
 mod role;
 #[cfg(any(test, feature = "check"))]
 pub mod small_log;
+mod step;
 #[cfg(test)]
 mod tests;
 mod traced;

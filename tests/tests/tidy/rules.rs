@@ -8,9 +8,9 @@ const PAGE: &str = "docs/internals/rules.md";
 const GUARDS: &str = "model/src/rules.rs";
 const VERDICTS: &str = "model/check/results/proof.md";
 
-/// `Q7`, but not `P50`, `I64` or a part of a longer word. Only rules of access have such numbers.
+/// `Q7`, but not `P50`, `I64`, the solver or a part of a longer word. Only rules of access have such numbers.
 fn is_rule(word: &str) -> bool {
-    let number = word.strip_prefix(|first: char| first.is_ascii_uppercase());
+    let number = word.strip_prefix(|first: char| first.is_ascii_uppercase() && first != 'Z');
     number.is_some_and(|number| {
         !number.starts_with('0')
             && number.parse().is_ok_and(|number: u8| number < 50 || word.starts_with('A'))

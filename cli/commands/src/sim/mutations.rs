@@ -25,17 +25,20 @@ const HARMLESS: [&str; 6] = [
 ];
 
 /// Only these models are known to find their bugs, by the beginnings of their names.
-const ONLY_MODELS: [&str; 16] = [
+const ONLY_MODELS: [&str; 19] = [
     "balancer",
     "broker",
     "cleaner",
     "cluster-elr",
+    "cluster-neighbour",
     "consumers",
     "damage",
     "group",
     "levels",
     "migration",
     "mirror",
+    "replica-flush-restarts",
+    "replica-objection",
     "replica-successor",
     "replica-transaction",
     "schemas",

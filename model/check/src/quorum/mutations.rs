@@ -105,7 +105,6 @@ pub(crate) fn mutations() -> Vec<Mutation> {
     let mut all = of_elections();
     all.extend(of_the_log());
     all.extend(of_voters());
-    all.extend(of_steps().into_iter().map(|(mutation, _)| mutation));
     all
 }
 
@@ -162,129 +161,130 @@ fn of_voters() -> Vec<Mutation> {
     ]
 }
 
-/// The bugs whose first wrong step is found, each with the condition of the proof that it breaks.
-fn of_steps() -> Vec<(Mutation, &'static str)> {
-    [of_election_steps(), of_log_steps(), of_voter_steps()].concat()
-}
-
-fn of_election_steps() -> Vec<(Mutation, &'static str)> {
-    vec![
-        (
-            mutation!(VoteBeforeDurable leaves the proof among 3 in NO_FAULTS),
-            "an epoch is stored before a message tells of it",
-        ),
-        (
-            mutation!(VoteTwice leaves the proof among 3 in TWO_CANDIDATES),
-            "a node votes once in an epoch",
-        ),
-        (
-            mutation!(SkipLogUpToDate leaves the proof among 3 in NO_FAULTS),
-            "a node votes only for a log as complete as its own",
-        ),
-        (
-            mutation!(StaleVoteCounts leaves the proof among 3 in LATE_VOTE),
-            "a leader has the votes of a majority of the voters",
-        ),
-        (
-            mutation!(MajorityIsHalf leaves the proof among 3 in NO_FAULTS),
-            "a leader has the votes of a majority of the voters",
-        ),
-        (
-            mutation!(PrevoteIsVote leaves the proof among 3 in NO_FAULTS),
-            "a leader has the votes of a majority of the voters",
-        ),
-        (
-            mutation!(RestartAsLeader leaves the proof among 3 in ONE_CRASH),
-            "a restarted node is neither leader nor candidate",
-        ),
-        (
-            mutation!(RestartAsCandidate leaves the proof among 3 in ONE_CRASH),
-            "a restarted node is neither leader nor candidate",
-        ),
-        (
-            mutation!(VoterWithoutDirectory leaves the proof among 3 in WIPED),
-            "a node votes only under its own directory id",
-        ),
-    ]
-}
-
-fn of_log_steps() -> Vec<(Mutation, &'static str)> {
-    vec![
-        (
-            mutation!(CommitOldEpoch leaves the proof among 3 in FIGURE_8),
-            "a leader commits only up to a record of its epoch",
-        ),
-        (
-            mutation!(HwAtEpochStart leaves the proof among 3 in FIGURE_8),
-            "a leader commits only up to a record of its epoch",
-        ),
-        (
-            mutation!(CountUnflushed leaves the proof among 3 in ONE_CRASH),
-            "a voter fetches only behind flushed records",
-        ),
-        (
-            mutation!(AckOwnEnd leaves the proof among 3 in NO_FAULTS),
-            "a leader takes only fetches that agree with its log",
-        ),
-        (
-            mutation!(CommitOnNack leaves the proof among 3 in NO_FAULTS),
-            "a leader takes only fetches that agree with its log",
-        ),
-        (
-            mutation!(IgnoreDivergence leaves the proof among 3 in NO_FAULTS),
-            "a leader takes only fetches that agree with its log",
-        ),
-        (
-            mutation!(TruncateThenAppend leaves the proof among 3 in THREE_EPOCHS),
-            "a follower truncates only behind the divergence",
-        ),
-        (
-            mutation!(HwFromDivergence leaves the proof among 3 in THREE_EPOCHS),
-            "a follower's high watermark rises only to its leader's, within its log",
-        ),
-        (
-            mutation!(HwBeyondOwnEnd leaves the proof among 3 in NO_FAULTS),
-            "a follower's high watermark rises only to its leader's, within its log",
-        ),
-        (
-            mutation!(SnapshotOffByOne leaves the proof among 3 in SNAPSHOT),
-            "a log drops only committed records that its snapshot has",
-        ),
-    ]
-}
-
-fn of_voter_steps() -> Vec<(Mutation, &'static str)> {
-    vec![
-        (
-            mutation!(CountRemovedLeader leaves the proof among 4 in REMOVAL),
-            "a leader commits only what a majority of the voters has flushed",
-        ),
-        (
-            mutation!(TwoUncommittedVoterSets leaves the proof among 5 in TWO_ADDITIONS),
-            "a leader changes the voters only after the last change is committed",
-        ),
-        (
-            mutation!(ReconfigureBeforeCommit leaves the proof among 4 in TRUNCATED_VOTERS),
-            "a leader changes the voters only after a commit in its epoch",
-        ),
-        (
-            mutation!(VotersOnCommit leaves the proof among 4 in TRUNCATED_VOTERS),
-            "the voters in force are those of the log",
-        ),
-        (
-            mutation!(VotersSurviveTruncation leaves the proof among 4 in TRUNCATED_VOTERS),
-            "the voters in force are those of the log",
-        ),
-    ]
-}
-
 #[cfg(test)]
 mod tests {
+    use super::*;
     use crate::SearchLimits;
+
+    /// The bugs whose first wrong step is found, each with the condition of the proof that it breaks.
+    fn of_steps() -> Vec<(Mutation, &'static str)> {
+        [of_election_steps(), of_log_steps(), of_voter_steps()].concat()
+    }
+
+    fn of_election_steps() -> Vec<(Mutation, &'static str)> {
+        vec![
+            (
+                mutation!(VoteBeforeDurable leaves the proof among 3 in NO_FAULTS),
+                "an epoch is stored before a message tells of it",
+            ),
+            (
+                mutation!(VoteTwice leaves the proof among 3 in TWO_CANDIDATES),
+                "a node votes once in an epoch",
+            ),
+            (
+                mutation!(SkipLogUpToDate leaves the proof among 3 in NO_FAULTS),
+                "a node votes only for a log as complete as its own",
+            ),
+            (
+                mutation!(StaleVoteCounts leaves the proof among 3 in LATE_VOTE),
+                "a leader has the votes of a majority of the voters",
+            ),
+            (
+                mutation!(MajorityIsHalf leaves the proof among 3 in NO_FAULTS),
+                "a leader has the votes of a majority of the voters",
+            ),
+            (
+                mutation!(PrevoteIsVote leaves the proof among 3 in NO_FAULTS),
+                "a leader has the votes of a majority of the voters",
+            ),
+            (
+                mutation!(RestartAsLeader leaves the proof among 3 in ONE_CRASH),
+                "a restarted node is neither leader nor candidate",
+            ),
+            (
+                mutation!(RestartAsCandidate leaves the proof among 3 in ONE_CRASH),
+                "a restarted node is neither leader nor candidate",
+            ),
+            (
+                mutation!(VoterWithoutDirectory leaves the proof among 3 in WIPED),
+                "a node votes only under its own directory id",
+            ),
+        ]
+    }
+
+    fn of_log_steps() -> Vec<(Mutation, &'static str)> {
+        vec![
+            (
+                mutation!(CommitOldEpoch leaves the proof among 3 in FIGURE_8),
+                "a leader commits only up to a record of its epoch",
+            ),
+            (
+                mutation!(HwAtEpochStart leaves the proof among 3 in FIGURE_8),
+                "a leader commits only up to a record of its epoch",
+            ),
+            (
+                mutation!(CountUnflushed leaves the proof among 3 in ONE_CRASH),
+                "a voter fetches only behind flushed records",
+            ),
+            (
+                mutation!(AckOwnEnd leaves the proof among 3 in NO_FAULTS),
+                "a leader takes only fetches that agree with its log",
+            ),
+            (
+                mutation!(CommitOnNack leaves the proof among 3 in NO_FAULTS),
+                "a leader takes only fetches that agree with its log",
+            ),
+            (
+                mutation!(IgnoreDivergence leaves the proof among 3 in NO_FAULTS),
+                "a leader takes only fetches that agree with its log",
+            ),
+            (
+                mutation!(TruncateThenAppend leaves the proof among 3 in THREE_EPOCHS),
+                "a follower truncates only behind the divergence",
+            ),
+            (
+                mutation!(HwFromDivergence leaves the proof among 3 in THREE_EPOCHS),
+                "a follower's high watermark rises only to its leader's, within its log",
+            ),
+            (
+                mutation!(HwBeyondOwnEnd leaves the proof among 3 in NO_FAULTS),
+                "a follower's high watermark rises only to its leader's, within its log",
+            ),
+            (
+                mutation!(SnapshotOffByOne leaves the proof among 3 in SNAPSHOT),
+                "a log drops only committed records that its snapshot has",
+            ),
+        ]
+    }
+
+    fn of_voter_steps() -> Vec<(Mutation, &'static str)> {
+        vec![
+            (
+                mutation!(CountRemovedLeader leaves the proof among 4 in REMOVAL),
+                "a leader commits only what a majority of the voters has flushed",
+            ),
+            (
+                mutation!(TwoUncommittedVoterSets leaves the proof among 5 in TWO_ADDITIONS),
+                "a leader changes the voters only after the last change is committed",
+            ),
+            (
+                mutation!(ReconfigureBeforeCommit leaves the proof among 4 in TRUNCATED_VOTERS),
+                "a leader changes the voters only after a commit in its epoch",
+            ),
+            (
+                mutation!(VotersOnCommit leaves the proof among 4 in TRUNCATED_VOTERS),
+                "the voters in force are those of the log",
+            ),
+            (
+                mutation!(VotersSurviveTruncation leaves the proof among 4 in TRUNCATED_VOTERS),
+                "the voters in force are those of the log",
+            ),
+        ]
+    }
 
     #[test]
     fn each_bug_breaks_its_condition_of_the_proof() {
-        for (mutation, condition) in super::of_steps() {
+        for (mutation, condition) in of_steps() {
             let outcome = (mutation.search)(&SearchLimits::default());
             let steps = outcome.violation.map(|it| it.steps).unwrap_or_default();
             let last = steps.last().map_or("no step is wrong", |step| &step.text);

@@ -12,6 +12,7 @@
 
 mod alter;
 mod apply;
+mod cause;
 mod change;
 mod logs;
 pub(super) mod proof;
@@ -22,7 +23,8 @@ mod state;
 mod tests;
 
 pub use alter::{alter, refusal};
-pub use change::{Cause, Election, change};
+pub use cause::{Cause, Election};
+pub use change::change;
 pub use logs::{Restart, reported};
 pub use proof::check_registration;
 pub use reassign::{Refused, reassign};

@@ -1,16 +1,16 @@
 //! What can happen in a state, and what follows from it.
 
+use kraft_model::Offset;
 use kraft_model::log::Log;
-use kraft_model::metadata::partition::{Brokers, Cause, Election};
-use kraft_model::metadata::{IsrProposal, LogReport};
+use kraft_model::metadata::partition::Brokers;
 use kraft_model::replica::small_log::SmallBatch;
 use kraft_model::replica::{Acks, Event, Fetch, FetchOutcome, Fetched, Origin, Timer};
-use kraft_model::{ErrorCode, Offset};
 
 use super::UnlimitedModel;
+use super::decision::{Decision, Fault};
 use super::state::{Input, State, index_of};
 use crate::observed::{alter_response, fetch_outcome, objection, overrules};
-use crate::replica::controller::{BROKERS, Controller, Stop, node};
+use crate::replica::controller::{BROKERS, Stop, node};
 
 /// An event in the modelled cluster. Brokers are indices.
 ///
@@ -52,65 +52,6 @@ pub(in crate::replica) enum Action {
         fault: Fault,
         preferred: usize,
     },
-}
-
-/// What makes a broker leave the ISR.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(in crate::replica) enum Fault {
-    Fenced,
-    /// The next process finds all records, and this high watermark in its checkpoint.
-    Killed {
-        checkpoint: Offset,
-    },
-    /// So many of the unflushed records survive.
-    PowerFailure {
-        kept: u8,
-    },
-    LostDisk,
-}
-
-/// What the controller has to decide.
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
-pub(super) enum Decision {
-    Alter(usize, IsrProposal),
-    Report(usize, LogReport),
-    Elect(usize),
-    Unfence(usize),
-    Remove { broker: usize, fault: Fault, preferred: usize },
-}
-
-impl Decision {
-    pub(super) fn make(
-        self,
-        model: &UnlimitedModel,
-        controller: &mut Controller,
-    ) -> Result<(), ErrorCode> {
-        let (rules, mut answer) = (model.rules, Ok(()));
-        if let Decision::Elect(preferred) | Decision::Remove { preferred, .. } = self {
-            controller.partition.replicas.rotate_left(preferred);
-        }
-        match self {
-            Decision::Alter(leader, proposal) => {
-                answer =
-                    controller.alter(leader, controller.broker_epoch(leader), &proposal, rules);
-            }
-            Decision::Report(broker, report) => controller.report(broker, report, rules),
-            Decision::Elect(_) => controller.apply(Cause::Elect(Election::Preferred), rules),
-            Decision::Unfence(broker) => controller.unfence(broker, rules),
-            Decision::Remove { broker, fault, .. } => match fault {
-                Fault::Fenced => controller.fence(broker, rules),
-                Fault::Killed { .. } => {
-                    controller.register(broker, Stop::Clean, model.flush, rules)
-                }
-                Fault::PowerFailure { .. } => {
-                    controller.register(broker, Stop::Lossy, model.flush, rules)
-                }
-                Fault::LostDisk => controller.register_without_log(broker, rules),
-            },
-        }
-        controller.rename(|index| index);
-        answer
-    }
 }
 
 impl State {

@@ -2,7 +2,8 @@
 
 use kraft_model::replica::small_log::SmallRecord;
 
-use super::actions::{Action, Fault};
+use super::actions::Action;
+use super::decision::Fault;
 use super::state::{State, index_of};
 use super::{INVARIANTS, UnlimitedModel};
 use crate::frame::rule_of;

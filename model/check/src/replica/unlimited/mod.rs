@@ -11,6 +11,7 @@
 //! The proof in `model/proofs/replication` has late messages and late metadata, and so have the bounded models.
 
 mod actions;
+mod decision;
 mod describe;
 #[cfg(test)]
 mod negative_controls;

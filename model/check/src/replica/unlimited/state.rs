@@ -13,8 +13,7 @@ use kraft_model::replica::{Effect, Effects, Event, Timer};
 use kraft_model::{ErrorCode, NodeId, Offset};
 
 use super::UnlimitedModel;
-use super::actions::Decision;
-use super::symmetry::Names;
+use super::decision::Decision;
 use crate::Mutated;
 use crate::memo::Memo;
 use crate::observed::{RECORDS, pauses};
@@ -62,6 +61,16 @@ pub(super) enum Input {
 pub(super) enum Relabel {
     Epochs(Used),
     Brokers(Names),
+}
+
+/// The new index of each broker.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) struct Names(pub(super) [u8; BROKERS]);
+
+impl Names {
+    pub(super) fn of(self, index: usize) -> usize {
+        self.0[index].into()
+    }
 }
 
 /// The caches have 2 to the power of this number of slots.

@@ -5,18 +5,8 @@ use kraft_model::log::Log;
 use kraft_model::metadata::partition::Brokers;
 use kraft_model::replica::small_log::SmallRecord;
 
-use super::state::{Relabel, State, index_of};
+use super::state::{Names, Relabel, State, index_of};
 use crate::replica::controller::{BROKERS, node};
-
-/// The new index of each broker.
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
-pub(super) struct Names([u8; BROKERS]);
-
-impl Names {
-    pub(super) fn of(self, index: usize) -> usize {
-        self.0[index].into()
-    }
-}
 
 /// What tells a broker from the others, apart from its name. Two that are equal in this may still differ: their states
 /// are then visited twice, which costs only time.
