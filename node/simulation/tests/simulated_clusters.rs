@@ -73,9 +73,9 @@ fn a_failed_run_is_made_simpler() {
 
 #[test]
 #[ignore = "it tests the checker itself: `.ci/run checkers` runs it"]
-fn a_header_that_is_believed_stops_a_partition_or_changes_its_records() {
+fn a_header_that_is_believed_lengthens_a_log_or_changes_its_records() {
     let expected = [
-        ("unchecked-end", "a partition with two intact replicas accepts records"),
+        ("unchecked-end", "no log ends behind the records that were written"),
         ("unchecked-timestamp", "one changed bit costs no record"),
         ("unchecked-producer", "one changed bit costs no record"),
     ];
@@ -96,7 +96,7 @@ fn bugs_in_the_machines_are_found() {
     let expected = [
         ("restart-as-leader", "a restarted node is neither leader nor candidate"),
         ("append-fenced-producer", "an idempotent producer's records appear once and in order"),
-        ("count-unflushed", "each step is a step of the proof"),
+        ("vote-before-durable", "each step is a step of the proof"),
         ("append-under-min-isr", "acks=all is refused while the ISR is below min.insync.replicas"),
     ];
     for (bug, promise) in expected {

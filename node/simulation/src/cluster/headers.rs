@@ -32,6 +32,7 @@ const PATIENCE: Duration = Duration::from_secs(40);
 
 const WRITABLE: &str = "a partition with two intact replicas accepts records";
 const READABLE: &str = "one changed bit costs no record, and shows no aborted one";
+const ENDS: &str = "no log ends behind the records that were written";
 
 /// The numbers of bits in a header.
 const TRANSACTIONAL: usize = 22 * 8 + 4;
@@ -73,6 +74,9 @@ impl Cluster {
         self.wait_until("a broker returns", PATIENCE, |it| {
             (!it.judge.is_active(node)).then(|| format!("node {node}"))
         })?;
+        if let Some(end) = self.judge.longest_log(TOPIC).filter(|end| end.0 > 64) {
+            return Err(Failure(format!("{ENDS}: one of {TOPIC} ends at {end}")));
+        }
         self.as_client(WRITABLE, async |client| finish(client).await)?;
         self.judge_ledger()?;
         self.wait_until("damaged logs are repaired", PATIENCE, |it| {

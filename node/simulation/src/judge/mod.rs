@@ -29,7 +29,7 @@ use std::time::Duration;
 
 use kraft_model::metadata::{FormatLevel, Image, Partition};
 use kraft_model::proof::{Findings, REFINES, check_shipped_steps};
-use kraft_model::{BrokerEpoch, Epoch, NodeId, ReplicaKey, raft};
+use kraft_model::{BrokerEpoch, Epoch, NodeId, Offset, ReplicaKey, raft};
 use kraft_node::peer::Links;
 
 use changes::{Since, VoterSets};
@@ -193,6 +193,14 @@ impl Judge {
     /// The highest level of a committed record.
     pub(crate) fn used_level(&self) -> FormatLevel {
         self.state.borrow().used_level.unwrap_or(FormatLevel::TOPICS)
+    }
+
+    /// The end of the longest log of a topic.
+    pub(crate) fn longest_log(&self, topic: &str) -> Option<Offset> {
+        let state = self.state.borrow();
+        let topic = state.metadata.image.topic_ids.get(topic)?;
+        let ends = state.replicas.ends.iter().filter(|((_, id), _)| id.topic == *topic);
+        ends.map(|(_, end)| *end).max()
     }
 
     /// The links of a running process.

@@ -34,7 +34,7 @@ pub(super) struct Replicas {
     /// The last proposal of each leader.
     proposals: BTreeMap<ReplicaId, IsrProposal>,
     /// The end of each log.
-    ends: BTreeMap<ReplicaId, Offset>,
+    pub ends: BTreeMap<ReplicaId, Offset>,
     /// The broker that has truncated a log last.
     pub truncated: Option<NodeId>,
     pub truncated_at: BTreeMap<NodeId, Duration>,
