@@ -15,6 +15,13 @@ pub trait Rules: Copy + Eq + Hash + Debug + Default + 'static {
     /// Whether the machine makes this mistake.
     fn injects(self, bug: Bug) -> bool;
 
+    /// D1 to D6: whether replicas report their logs, object to a shorter one, and confirm a deletion. Apache Kafka has none of
+    /// these rules, and `kraft durability --rules kafka` shows what follows from that.
+    #[inline(always)]
+    fn compares_logs(self) -> bool {
+        true
+    }
+
     /// Whether the machine checks each of its steps against its [`proof`](crate::proof).
     #[inline]
     fn checks_steps(self) -> bool {
@@ -367,8 +374,6 @@ bugs! {
     OwnClock = "own-clock",
     /// I1: a refused batch does not change the producer state.
     StateBeforeAppend = "state-before-append",
-    /// K7: the controller writes no record that the cluster's format level or one of its nodes lacks.
-    RecordAboveLevel = "record-above-level",
     /// K8: the voters must support a new format level, as the brokers must.
     RaiseWithoutVoters = "raise-without-voters",
     /// K8: the release of a stopped node is unknown, whatever it ran last.

@@ -97,15 +97,15 @@ pub struct Poll(BTreeMap<NodeId, Heard>);
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Heard {
     asked_ms: i64,
-    /// Its wall clock minus the own monotonic clock. `None` if its release does not tell.
-    offset_ms: Option<i64>,
+    /// Its wall clock minus the own monotonic clock.
+    offset_ms: i64,
 }
 
 impl Poll {
-    /// A node has responded to the request of `asked_ms`. Without a time it counts neither for nor against any.
-    pub fn hear(&mut self, node: NodeId, wall_ms: Option<i64>, asked_ms: i64, steady_ms: i64) {
+    /// A node has responded to the request of `asked_ms`.
+    pub fn hear(&mut self, node: NodeId, wall_ms: i64, asked_ms: i64, steady_ms: i64) {
         self.0.retain(|_, heard| is_fresh(heard.asked_ms, steady_ms));
-        let offset_ms = wall_ms.map(|wall_ms| wall_ms.saturating_sub(steady_ms));
+        let offset_ms = wall_ms.saturating_sub(steady_ms);
         self.0.insert(node, Heard { asked_ms, offset_ms });
     }
 
@@ -115,7 +115,7 @@ impl Poll {
         let mut clocks = vec![own.wall_ms];
         for (node, heard) in self.0.iter().filter(|(_, it)| is_fresh(it.asked_ms, own.steady_ms)) {
             expected.remove(node);
-            clocks.extend(heard.offset_ms.map(|offset| offset.saturating_add(own.steady_ms)));
+            clocks.push(heard.offset_ms.saturating_add(own.steady_ms));
         }
         clocks.sort_unstable();
         let nodes = (clocks.len() + expected.len()).max(if is_alone { 1 } else { 2 });

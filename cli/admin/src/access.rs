@@ -12,7 +12,6 @@ use std::time::UNIX_EPOCH;
 
 use kraft_client::{ClientOptions, Invalid, Login, Security};
 use kraft_config::{NodeConfig, OwnLogin, PeerTls, parse_properties, read_properties};
-use kraft_model::metadata::WithoutLogin;
 use kraft_peer::{Credentials, Pass};
 use kraft_sasl::oauth::unsigned;
 use kraft_sasl::{Jaas, JaasFile, JavaOptions, Mechanism, PLAIN_MODULE, SCRAM_MODULE};
@@ -149,11 +148,7 @@ fn pass(Security { tls, login }: &Security) -> Option<Pass> {
         user: user.clone(),
         password: password.clone(),
     };
-    let pass = Pass {
-        tls: tls.clone(),
-        login: login.as_deref().map(own),
-        without_login: WithoutLogin::Never,
-    };
+    let pass = Pass { tls: tls.clone(), login: login.as_deref().map(own), is_optional: false };
     (tls.is_some() || login.is_some()).then_some(pass)
 }
 

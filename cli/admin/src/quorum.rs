@@ -224,7 +224,7 @@ async fn ask_one<T>(
     let admit: Admit = Arc::new(|_| Ok(()));
     let local = LocalPeer::tool(hello.cluster, access.credentials.clone());
     let links = Links::new(local, admit, Timing::default(), events);
-    links.log_in_with(Passes { to_controllers: pass.cloned(), to_brokers: pass.cloned() }, None);
+    links.log_in_with(Passes { to_controllers: pass.cloned(), to_brokers: pass.cloned() });
     links.ensure(hello.node, (host.to_owned(), port));
     while let Some(event) = received.recv().await {
         match event {

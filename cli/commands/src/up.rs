@@ -299,7 +299,6 @@ async fn foreground(
         };
         if is_ready {
             cluster::await_new_ports(cluster, changes).await;
-            cluster::raise_level(&options.dir, cluster).await;
             display.borrow_mut().warn(&whole::warnings(&options.dir, cluster));
             args.new.populate(&options.dir, cluster).await?;
             display.borrow_mut().ready(ready_message(&options.dir, cluster, began, options.page));
@@ -347,7 +346,6 @@ async fn detach(
         }
     })?;
     cluster::await_new_ports(cluster, changes).await;
-    cluster::raise_level(&options.dir, cluster).await;
     whole::warn(&options.dir, cluster);
     if let Err(failure) = args.new.populate(&options.dir, cluster).await {
         // As without --detach: nobody expects a cluster from a command that has failed.

@@ -42,7 +42,7 @@ impl Rules {
             || system.supports(METADATA_VERSION_FEATURE)
             || !brokers.entries(LAG_KEY).is_empty();
         let (shown, warning) = if system.vendor == Vendor::Kraft {
-            let is_old = FormatLevel(system.level(FORMAT_FEATURE)) < FormatLevel::REPAIRS;
+            let is_old = FormatLevel(system.level(FORMAT_FEATURE)) < FormatLevel::OLDEST;
             (RuleSet::Kraft, is_old.then(old_format))
         } else if system.level(ELR_FEATURE) > 0 {
             (RuleSet::Kafka, None)
@@ -75,9 +75,8 @@ impl Rules {
 
 fn old_format() -> String {
     format!(
-        "below format level {} this cluster does not elect the longest log, so it may lose a record with fewer faults than shown: \
-         raise the level, or use --rules kafka",
-        FormatLevel::REPAIRS
+        "below format level {} this cluster has older rules, so it may lose a record with fewer faults than shown: upgrade it",
+        FormatLevel::OLDEST
     )
 }
 

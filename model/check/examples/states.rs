@@ -28,7 +28,7 @@ fn main() -> ExitCode {
 
 fn bounds(epochs: &str, records: &str) -> Bounds {
     let number = |text: &str| text.parse().expect("a number of epochs or records");
-    Bounds { epochs: number(epochs), records: number(records), rules: Mutated(None) }
+    Bounds { epochs: number(epochs), records: number(records), rules: Mutated::SHIPPED }
 }
 
 fn count(bounds: Bounds) -> ExitCode {

@@ -53,8 +53,9 @@ macro_rules! model {
 
         #[cfg(test)]
         impl $crate::negative_control::HasRules for $model {
-            fn with_rules(self, rules: $crate::Mutated) -> Self {
-                $model { rules, ..self }
+            fn with_bug(mut self, bug: kraft_model::Bug) -> Self {
+                self.rules.bug = Some(bug);
+                self
             }
         }
     };
@@ -84,8 +85,7 @@ pub(crate) fn after_given<A>(prelude: &[A]) -> String {
     }
 }
 
-/// The end of a model's bounds: nothing for the newest format level, which a new release changes.
-pub(crate) fn old_level(level: kraft_model::metadata::FormatLevel) -> String {
-    let is_newest = level == kraft_model::metadata::FormatLevel::NEWEST;
-    if is_newest { String::new() } else { format!(", format level {level}") }
+/// The end of a model's bounds: nothing for the shipped rules.
+pub(crate) fn other_rules(rules: crate::Mutated) -> &'static str {
+    if rules.is_kafka { ", no comparison of logs" } else { "" }
 }

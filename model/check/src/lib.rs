@@ -35,7 +35,6 @@ mod guarantees;
 mod host;
 mod hosted;
 mod judged;
-mod known;
 pub mod levels;
 mod memo;
 pub mod metadata;
@@ -70,7 +69,6 @@ pub use explore::{explore, explore_within};
 pub use explorer::serve;
 pub use first_steps::{first_difference, first_steps};
 pub use guarantees::{Basis, GUARANTEES, Guarantee};
-pub use known::{KnownViolation, known_violations};
 pub use outcome::{Outcome, SearchLimits};
 pub use progress::Progress;
 pub use refinement::StepCheck;
@@ -90,12 +88,31 @@ use shown::KraftModel;
 
 /// The rules with at most one bug.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
-pub struct Mutated(pub Option<Bug>);
+pub struct Mutated {
+    pub bug: Option<Bug>,
+    /// No logs are compared ([`Rules::compares_logs`]).
+    pub is_kafka: bool,
+}
+
+impl Mutated {
+    pub const SHIPPED: Mutated = Mutated { bug: None, is_kafka: false };
+    pub const KAFKA: Mutated = Mutated { bug: None, is_kafka: true };
+
+    /// The shipped rules with this bug.
+    pub const fn with(bug: Bug) -> Mutated {
+        Mutated { bug: Some(bug), is_kafka: false }
+    }
+}
 
 impl Rules for Mutated {
     #[inline]
     fn injects(self, bug: Bug) -> bool {
-        self.0 == Some(bug)
+        self.bug == Some(bug)
+    }
+
+    #[inline]
+    fn compares_logs(self) -> bool {
+        !self.is_kafka
     }
 
     #[inline]
@@ -355,7 +372,7 @@ macro_rules! mutation {
             $expected,
             const {
                 let mut model = $model;
-                model.rules = $crate::Mutated(Some(kraft_model::Bug::$bug));
+                model.rules.bug = Some(kraft_model::Bug::$bug);
                 model
             },
             const { $model }
@@ -373,7 +390,7 @@ macro_rules! step_mutation {
             of,
             const {
                 let mut model = $model;
-                model.rules = $crate::Mutated(Some(kraft_model::Bug::$bug));
+                model.rules.bug = Some(kraft_model::Bug::$bug);
                 model
             },
             const { $model }

@@ -15,7 +15,7 @@ use std::hash::{Hash, Hasher};
 use kraft_model::Bug;
 use stateright::{Expectation, Model, Property};
 
-use super::{Checked, Mutated, Outcome, SearchLimits, search_within};
+use super::{Checked, Outcome, SearchLimits, search_within};
 
 /// Defines a test for each row, and one that fails if one of the invariants in the first line has no row.
 ///
@@ -43,13 +43,13 @@ macro_rules! negative_controls {
 }
 pub(crate) use negative_controls;
 
-/// A model that can get other rules.
+/// A model whose rules can get a bug.
 pub(crate) trait HasRules {
-    fn with_rules(self, rules: Mutated) -> Self;
+    fn with_bug(self, bug: Bug) -> Self;
 }
 
 pub(crate) fn with_bug<M: HasRules>(bug: Bug, model: M) -> M {
-    model.with_rules(Mutated(Some(bug)))
+    model.with_bug(bug)
 }
 
 /// The property that a search checks instead of all the model's invariants.

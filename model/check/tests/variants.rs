@@ -80,7 +80,7 @@ const MODELS: [&str; 36] = [
     "streams-topics",
 ];
 
-/// Small models of several replicas. A format level that gives the replica a new event or effect must reach them.
+/// Small models of several replicas. A new event or effect of the replica must reach them.
 const OF_SEVERAL_REPLICAS: [&str; 6] = [
     "replica-successor",
     "replica-objection",
@@ -99,7 +99,7 @@ const OF_OTHER_MODELS: [(&str, &str); 10] = [
     ("Event::ReplicaRemoved", "replica-timeouts"),
     ("Event::Announced", "replica-alone"),
     ("Event::Mirrors", "mirror"),
-    ("Effect::Reject", "replica-alone, below format level 4"),
+    ("Effect::Reject", "replica-alone-follower, with Kafka's rules"),
     ("Timer::Lag", "replica-lag"),
     ("Timer::Report", "replica-alone"),
 ];

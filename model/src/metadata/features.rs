@@ -16,10 +16,6 @@ pub const TRANSACTION_FEATURE: &str = "transaction.version";
 /// At level 1 the voters are in the metadata log, and can change (Q12).
 const QUORUM_FEATURE: &str = "kraft.version";
 
-/// S2: these follow the format level.
-const SHARE_FEATURE: &str = "share.version";
-const STREAMS_FEATURE: &str = "streams.version";
-
 /// A feature, and the levels of it that this release supports.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Feature {
@@ -34,22 +30,19 @@ impl Feature {
         let feature = |name, lowest, highest| Feature { name, lowest, highest };
         [
             feature(METADATA_VERSION_FEATURE, OLDEST_METADATA_VERSION, METADATA_VERSION),
-            feature(FORMAT_FEATURE, FormatLevel::TOPICS.0, newest.0),
+            feature(FORMAT_FEATURE, FormatLevel::OLDEST.0, newest.0),
             feature(QUORUM_FEATURE, 0, 1),
             feature(TRANSACTION_FEATURE, 0, 2),
             feature("group.version", 1, 1),
             feature("eligible.leader.replicas.version", 1, 1),
-            feature(SHARE_FEATURE, 0, 1),
-            feature(STREAMS_FEATURE, 0, 1),
+            feature("share.version", 0, 1),
+            feature("streams.version", 0, 1),
         ]
     }
 
     /// The features in the registration of such a node.
     pub fn registered(newest: FormatLevel) -> Vec<(String, i16, i16)> {
-        let is_known =
-            |it: &Feature| newest >= FormatLevel::FEATURES || it.name == METADATA_VERSION_FEATURE;
-        let known = Feature::all(newest).into_iter().filter(is_known);
-        known.map(|it| (it.name.to_owned(), it.lowest, it.highest)).collect()
+        Feature::all(newest).map(|it| (it.name.to_owned(), it.lowest, it.highest)).into()
     }
 
     /// The level that is in force. `is_dynamic`: the voters are not in the configuration.
@@ -57,9 +50,6 @@ impl Feature {
         match self.name {
             FORMAT_FEATURE => image.format_level().0,
             QUORUM_FEATURE => is_dynamic.into(),
-            SHARE_FEATURE | STREAMS_FEATURE => {
-                (image.format_level() >= FormatLevel::SHARE_GROUPS).into()
-            }
             name => image.features.get(name).copied().unwrap_or(self.highest),
         }
     }

@@ -3,7 +3,7 @@
 use crate::{BrokerEpoch, Bug, NodeId, Rules, TopicId, TopicPartition};
 
 use super::config::{self, MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION};
-use super::partition::{Brokers, LogEnd, Policy};
+use super::partition::{Brokers, Policy};
 use super::record::Endpoint;
 use super::{Broker, Image, Partition, ResourceKind, Topic, View};
 
@@ -117,9 +117,5 @@ impl Brokers for Image {
 
     fn epoch(&self, broker: NodeId) -> Option<BrokerEpoch> {
         self.broker(broker).map(|broker| broker.epoch)
-    }
-
-    fn log_end(&self, _: TopicPartition, _: NodeId) -> LogEnd {
-        LogEnd::before_report(self.format_level())
     }
 }

@@ -50,7 +50,7 @@ pub use image::{Broker, Configs, Image, Partitions, Topic};
 pub use level::{FORMAT_FEATURE, FormatLevel, METADATA_VERSION_FEATURE};
 pub use logs::{Finding, Inventory, LogReport, LogSize, ReportLogs, ReportSpace};
 pub use partition::{Brokers, Partition, effective_min_isr};
-pub use peer_access::{LinkCondition, PeerAccess, WithoutLogin};
+pub use peer_access::{LinkCondition, PeerAccess};
 pub use record::{
     BrokerRegistrationChange, ConfigRecord, Endpoint, PartitionChange, PartitionRecord, Record,
     RegisterBroker, RegisterController, ResourceKind, SecurityProtocol,

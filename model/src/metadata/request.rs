@@ -218,6 +218,13 @@ pub struct NewTopic {
     pub configs: Vec<(String, String)>,
 }
 
+impl NewTopic {
+    /// M1
+    pub fn is_mirror(&self) -> bool {
+        self.configs.iter().any(|(name, _)| name == super::config::MIRROR_SOURCE.name)
+    }
+}
+
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct TopicCreated {
     pub id: TopicId,

@@ -164,7 +164,7 @@ impl<R: Rules> Replica<R> {
     /// is missing here.
     pub fn hash_variable_state<H: Hasher>(&self, state: &mut H) {
         let Replica {
-            rules: _,
+            rules,
             id: _,
             me: _,
             view,
@@ -185,7 +185,7 @@ impl<R: Rules> Replica<R> {
             state.write_u64(epoch.0 as u64);
         }
         role.hash(state);
-        if health.may_report {
+        if rules.compares_logs() {
             health.hash(state);
         }
         state.write_u64(high_watermark.0 as u64);
@@ -194,7 +194,7 @@ impl<R: Rules> Replica<R> {
             state.write_u64(pair(
                 node.0,
                 *lag as i32 * 4
-                    + i32::from(*has_start && health.may_report) * 2
+                    + i32::from(*has_start && rules.compares_logs()) * 2
                     + i32::from(*fetched),
             ));
             state.write_u64(end.0 as u64);

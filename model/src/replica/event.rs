@@ -76,8 +76,6 @@ pub enum Event<B> {
         epoch: ProducerEpoch,
         sequence: i32,
     },
-    /// The cluster has the format level for reports and objections. [`Event::View`] follows.
-    MayReport,
     /// Whether the log has damaged records that another replica may have (D4).
     Damaged(bool),
     /// Damaged records were replaced by those of another replica.

@@ -99,9 +99,9 @@ impl<R: Rules> Replica<R> {
         if log_start > log.start() {
             log.advance_start(log_start);
         }
-        self.health.is_confirmed = self.health.may_report;
+        self.health.is_confirmed = self.rules.compares_logs();
         // D6: the leader waits for the new start.
-        if has_records || (self.health.may_report && log.start() > own_start) {
+        if has_records || (self.rules.compares_logs() && log.start() > own_start) {
             self.fetch(log, fx);
         }
     }
@@ -179,17 +179,17 @@ impl<R: Rules> Replica<R> {
         self.fetch(log, fx);
     }
 
-    /// D3: whether a truncation to `to` would remove committed records. Where objections cannot be sent, a replica
-    /// outside the ISR must assume an unclean election.
+    /// D3: whether a truncation to `to` would remove committed records. By Kafka's rules a replica outside the
+    /// ISR must assume an unclean election.
     fn holds_committed(&self, to: Offset) -> bool {
-        let objects = self.health.may_report && !self.rules.injects(Bug::TruncateCommitted);
+        let objects = self.rules.compares_logs() && !self.rules.injects(Bug::TruncateCommitted);
         to < self.high_watermark && (objects || self.committed_isr().contains(&self.me))
     }
 
     /// The leader lacks the committed records from `at` on. This replica keeps its own.
     fn reject(&mut self, at: Offset, fx: &mut Effects) {
         let leader = self.view.partition.leader;
-        if let Some(leader) = leader.filter(|_| self.health.may_report) {
+        if let Some(leader) = leader.filter(|_| self.rules.compares_logs()) {
             let objection = Objection { leader_epoch: self.leader_epoch(), at, log_start: None };
             fx.push(Effect::Object { leader, objection });
             return self.pause(fx);

@@ -225,8 +225,7 @@ impl<R: Rules> Replica<R> {
         else {
             return;
         };
-        // The followers of older releases do not report a new start.
-        let has_start = fetch.position.log_start >= log.start() || !self.health.may_report;
+        let has_start = fetch.position.log_start >= log.start() || !self.rules.compares_logs();
         let has_moved = std::mem::replace(&mut follower.has_start, has_start) != has_start;
         if follower.observe(fetch.position.offset, fetch.broker_epoch, end) || has_moved {
             self.propose_isr(log, fx);

@@ -43,8 +43,6 @@ pub struct Replica<R> {
 /// What a replica knows about its own log.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Health {
-    /// The cluster's format level has reports and objections.
-    pub may_report: bool,
     /// A leader's log has agreed with this one since the process began. Before, only the disk says that it is complete.
     pub is_confirmed: bool,
     /// Some records are damaged, and another replica may have them.
@@ -126,7 +124,6 @@ impl<R: Rules> Replica<R> {
                 self.on_view(log, *view, fx);
                 self.report(log, fx);
             }
-            Event::MayReport => self.on_may_report(log, fx),
             Event::Damaged(is_damaged) => {
                 self.health.is_damaged = is_damaged;
                 self.report(log, fx);
@@ -165,8 +162,9 @@ impl<R: Rules> Replica<R> {
             }
             Event::StartMoved(start) => {
                 self.high_watermark = self.high_watermark.max(start);
-                let may_report = self.health.may_report;
-                self.followers.iter_mut().for_each(|it| it.has_start &= !may_report);
+                if self.rules.compares_logs() {
+                    self.followers.iter_mut().for_each(|it| it.has_start = false);
+                }
                 fx.push(Effect::WakeFetches);
             }
         }

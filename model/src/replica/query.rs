@@ -1,10 +1,10 @@
 //! The state of a replica that the shell can read.
 
-use crate::metadata::{FormatLevel, Partition};
+use crate::metadata::Partition;
 use crate::{Bug, EpochEnd, ErrorCode, LeaderEpoch, NodeId, Offset, Rules};
 
 use super::role::{FetchState, Follower, Role};
-use super::{DataLog, Event, FetchPosition, Producers, Replica, View};
+use super::{DataLog, FetchPosition, Producers, Replica, View};
 
 /// The range that a consumer may read (F2): from `log_start` up to `high_watermark`, exclusively.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -219,20 +219,9 @@ impl<R: Rules> Replica<R> {
         let is_electable =
             |node| isr.contains(&node) || elr.contains(&node) || leader.proposal.may_contain(node);
         let mut electable = self.followers.iter().filter(|it| is_electable(it.node));
-        !self.health.may_report
+        !self.rules.compares_logs()
             || self.rules.injects(Bug::ConfirmDeletionAtOnce)
             || electable.all(|it| it.fetched && it.has_start)
-    }
-
-    /// The event that gives this replica the rules of a format level, if it lacks some. It precedes each view, in the
-    /// broker and in the models.
-    pub fn upgrade_to<B>(&self, level: FormatLevel) -> Option<Event<B>> {
-        (level >= FormatLevel::REPAIRS && !self.may_report()).then_some(Event::MayReport)
-    }
-
-    /// Whether the cluster's format level has reports and repairs.
-    pub fn may_report(&self) -> bool {
-        self.health.may_report
     }
 
     pub(super) fn check_epoch(&self, current: Option<LeaderEpoch>) -> Result<(), ErrorCode> {

@@ -14,18 +14,10 @@ use super::role::{Role, Unproven};
 use super::{DataLog, Effect, Effects, Fetch, FetchOutcome, Objection, Replica, ShorterLog, Timer};
 
 impl<R: Rules> Replica<R> {
-    pub(super) fn on_may_report<L: DataLog>(&mut self, log: &L, fx: &mut Effects) {
-        self.health.may_report = true;
-        // D6: from now on the leader waits for this replica's start.
-        if self.fetching().is_some_and(|(_, position)| position.log_start != log.start()) {
-            self.fetch(log, fx);
-        }
-    }
-
     /// What the controller must learn about this replica's log.
     pub fn log_report<L: DataLog>(&self, log: &L) -> Option<LogReport> {
         let partition = &self.view.partition;
-        if !self.health.may_report || !partition.replicas.contains(&self.me) {
+        if !self.rules.compares_logs() || !partition.replicas.contains(&self.me) {
             return None;
         }
         let finding = match self.resigned_for() {
@@ -66,7 +58,7 @@ impl<R: Rules> Replica<R> {
         let was_eligible =
             !self.view.partition.recovering || self.rules.injects(Bug::StandInIsTrusted);
         let is_proven = was_eligible && self.health.is_confirmed;
-        (self.health.may_report && !is_proven)
+        (self.rules.compares_logs() && !is_proven)
             .then(|| Unproven { last: part_below(log, log.end()), was_eligible })
     }
 

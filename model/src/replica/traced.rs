@@ -138,7 +138,6 @@ impl<B> Event<B> {
             &Event::Announced { producer, epoch, sequence } => {
                 Event::Announced { producer, epoch, sequence }
             }
-            Event::MayReport => Event::MayReport,
             Event::Damaged(is_damaged) => Event::Damaged(*is_damaged),
             Event::Repaired => Event::Repaired,
             Event::Mirrors(is_mirror) => Event::Mirrors(*is_mirror),

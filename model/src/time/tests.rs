@@ -20,7 +20,7 @@ fn unconfirmed(error: i64) -> Time {
 /// The result for clocks with these errors, the controller's first, if `silent` more nodes do not respond.
 fn poll(errors: &[i64], silent: i32) -> Time {
     let mut poll = Poll::default();
-    (1..).zip(&errors[1..]).for_each(|(id, error)| poll.hear(NodeId(id), Some(NOW + error), 0, 0));
+    (1..).zip(&errors[1..]).for_each(|(id, error)| poll.hear(NodeId(id), NOW + error, 0, 0));
     let expected: BTreeSet<_> = (1..errors.len() as i32 + silent).map(NodeId).collect();
     let is_alone = expected.is_empty();
     poll.result(reading(0, errors[0]), expected, is_alone)
@@ -82,17 +82,9 @@ fn late_responses_do_not_count() {
     time.learn(confirmed(0), 0, FRESH_MS + 1);
     assert!(!time.is_confirmed);
     let mut poll = Poll::default();
-    poll.hear(NodeId(1), Some(NOW), 0, 0);
+    poll.hear(NodeId(1), NOW, 0, 0);
     let is_confirmed = |at| poll.result(reading(at, 0), [NodeId(1)].into(), false).is_confirmed;
     assert!(is_confirmed(FRESH_MS) && !is_confirmed(FRESH_MS + 1));
-}
-
-#[test]
-fn nodes_of_an_earlier_release_do_not_count() {
-    let mut poll = Poll::default();
-    poll.hear(NodeId(1), Some(NOW), 0, 0);
-    (2..5).for_each(|id| poll.hear(NodeId(id), None, 0, 0));
-    assert_eq!(poll.result(reading(0, 0), (1..5).map(NodeId).collect(), false), confirmed(0));
 }
 
 #[test]

@@ -8,7 +8,7 @@ use super::codec::{DecodeError, EncodeError, decode, encode};
 use super::{Digest, Entry, Header};
 
 /// The magic bytes of a trace file. The last one is the format's number.
-const MAGIC: &[u8; 8] = b"kraftrc\x04";
+const MAGIC: &[u8; 8] = b"kraftrc\x05";
 
 /// The number of the format. It changes with the encoding of entries and with the digests.
 pub const FORMAT: u8 = MAGIC[7];

@@ -15,7 +15,7 @@ use kraft_controller::client::ControllerClient;
 use kraft_model::broker::{Broker, Effect, Effects, Event, PreviousEpoch, Start, Timer};
 use kraft_model::metadata::{BrokerRegistration, Inventory};
 use kraft_model::trace::Track;
-use kraft_model::{BrokerEpoch, ErrorCode, Incarnation, NodeId, Offset, Shipped};
+use kraft_model::{BrokerEpoch, Incarnation, NodeId, Offset, Shipped};
 use kraft_peer::witness;
 use tracing::{error, info, warn};
 
@@ -177,13 +177,6 @@ impl Lifecycle {
         self.send_request(request, context, |actor, response| {
             let answer = match response {
                 Some(Ok(epoch)) => Some(Ok(epoch)),
-                // The active controller is of an older release. The next attempt is without the inventory.
-                Some(Err(refusal))
-                    if refusal.code == ErrorCode::UnsupportedVersion
-                        && actor.inventory.take().is_some() =>
-                {
-                    None
-                }
                 Some(Err(refusal)) => {
                     warn!(code = %refusal.code, "not registered: {}", refusal.message);
                     actor.refusal = refusal.message;

@@ -143,8 +143,6 @@ pub struct NodeConfig {
     pub scrub_interval: Duration,
     /// [`kraft_base::limits::TIME_SLICE`]. It has no key: tests and the simulator shorten it.
     pub time_slice: Duration,
-    /// The highest format level that the node supports. No key sets it: simulations lower it to run older releases.
-    pub newest_level: kraft_model::metadata::FormatLevel,
     pub producer_id_expiration: Duration,
     pub cleaner: CleanerConfig,
     pub groups: GroupConfig,

@@ -178,7 +178,6 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
         scrub_bytes_per_second: reader.number("log.scrub.bytes.per.second").unsigned_abs(),
         scrub_interval: reader.millis("log.scrub.interval.ms"),
         time_slice: TIME_SLICE,
-        newest_level: kraft_model::metadata::FormatLevel::NEWEST,
         producer_id_expiration: reader.millis("producer.id.expiration.ms"),
         cleaner: cleaner::read(reader),
         groups: coordinators::read_groups(reader),

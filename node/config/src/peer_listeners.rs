@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use kraft_base::secure::sasl::SaslSettings;
 use kraft_model::access::AccessPolicy;
-use kraft_model::metadata::{SecurityProtocol, WithoutLogin};
+use kraft_model::metadata::SecurityProtocol;
 use kraft_tls::ClientAuth;
 
 use super::Roles;
@@ -25,7 +25,8 @@ pub struct PeerListener {
     pub is_between_nodes: bool,
     /// At such a listener with SASL: this node's login, or why it has none.
     pub login: Option<Result<OwnLogin, String>>,
-    pub without_login: WithoutLogin,
+    /// It asks its clients for nothing, so a link can also do without its TLS.
+    pub is_optional: bool,
 }
 
 impl PeerListener {
@@ -61,24 +62,17 @@ pub(super) fn read(
         let is_between_nodes = is_of_controllers || roles.broker && *name == listeners.inter_broker;
         let login = sasl.as_ref().filter(|_| is_between_nodes);
         let login = login.map(|it| sasl::own_login(reader, name, is_of_controllers, it, access));
-        // Earlier releases refuse to start with such a listener.
-        let is_new = is_of_controllers && tls.is_some() && listeners.peer_tls.is_none();
-        let (name, without_login) = (name.clone(), WithoutLogin::Never);
+        let needs_tls = is_of_controllers && tls.is_some() && listeners.peer_tls.is_none();
         let mut listener = PeerListener {
-            name,
+            name: name.clone(),
             tls,
             sasl,
             is_of_controllers,
             is_between_nodes,
             login,
-            without_login,
+            is_optional: false,
         };
-        listener.without_login = match listener.asks() {
-            _ if is_new => WithoutLogin::Never,
-            false => WithoutLogin::Always,
-            true if is_between_nodes => WithoutLogin::UntilRaise,
-            true => WithoutLogin::Never,
-        };
+        listener.is_optional = !needs_tls && !listener.asks();
         all.insert(listener.name.clone(), listener);
     }
     warn_of_open_listeners(reader, listeners, &all, access.is_some());

@@ -190,15 +190,6 @@ impl ControllerRequests {
                 tracing::warn!(%error, "a request to the controller is too large");
                 self.answer(id, Answer::Response(Response::TooLarge));
             }
-            Err(LinkError::OldPeer) => {
-                if let (Some(quorum), Question::Request(request)) =
-                    (&self.quorum, &waiting.question)
-                {
-                    let answer = forward(id, Answer::Response, context.address());
-                    post(quorum, Input::RefuseForLevel { request: request.clone(), answer });
-                    waiting.sent_to = Some(leader);
-                }
-            }
             Err(LinkError::Down | LinkError::Full) => {}
         }
     }

@@ -8,7 +8,7 @@
 
 use std::path::{Path, PathBuf};
 
-use kraft_model::metadata::{Image, ReplayError};
+use kraft_model::metadata::{FormatLevel, Image, ReplayError};
 use kraft_model::raft::{AtCommitPoint, CommitPoint, SnapshotId, StoredState};
 use kraft_model::{Epoch, Offset};
 use kraft_peer::record::{UnreadableBatch, decode_batch};
@@ -163,6 +163,6 @@ pub fn format_restored(
             .map_err(|reason| failed(&reason))?;
         write_quorum_state(log, &StoredState { epoch, ..StoredState::default() })
     })?;
-    raise_level(dir, image.format_level())?;
+    raise_level(dir, image.format_level().max(FormatLevel::OLDEST))?;
     Ok(formatted)
 }

@@ -1,6 +1,5 @@
 //! Asks the process at a node's endpoint to identify itself.
 
-use kraft_model::metadata::FormatLevel;
 use kraft_model::{DirectoryId, Incarnation, NodeId};
 
 use super::dial;
@@ -41,14 +40,9 @@ pub(super) async fn ask(
     };
     let Ok(stream) = local.encrypt(stream, Some(peer)).await else { return Answer::Broken };
     let Ok(wire) = Wire::dialled(stream).await else { return Answer::Broken };
-    let (announced, purpose) = (handshake::Announced::IN_PROBE, Purpose::Probe(ticket));
-    match handshake::greet(wire, local, announced, peer, purpose, |_| Ok(())).await {
+    match handshake::greet(wire, local, None, peer, Purpose::Probe(ticket), |_| Ok(())).await {
         Ok((_, hello)) => {
-            // The release of the first level has no tickets. There the incarnation at the endpoint is all the evidence.
-            let has_dialled = match hello.newest() {
-                FormatLevel::TOPICS => ticket == 0,
-                _ => ticket != 0 && hello.ticket == ticket,
-            };
+            let has_dialled = ticket != 0 && hello.ticket == ticket;
             let Hello { incarnation, directory, .. } = hello;
             Answer::Node { incarnation, directory, has_dialled }
         }

@@ -45,7 +45,7 @@ impl Links {
         let identified = match self.shared.pass(true).filter(|_| credentials.is_none()) {
             None => handshake::identify(endpoint, credentials).await,
             Some(pass) => match pass.identify(endpoint).await {
-                Err(error) if life::dials_without(&self.shared, pass, &error) => {
+                Err(error) if life::dials_without(pass, &error) => {
                     handshake::identify(endpoint, None).await.or(Err(error))
                 }
                 identified => identified,

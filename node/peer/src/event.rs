@@ -72,8 +72,6 @@ pub enum LinkError {
     Full,
     #[error(transparent)]
     Frame(#[from] FrameError),
-    #[error("the peer's release cannot read the message")]
-    OldPeer,
 }
 
 /// The timeouts and intervals of links.

@@ -7,7 +7,7 @@ use kraft_base::audit::Audit;
 use kraft_base::secure::sasl::{FailedLogins, Logins, SaslSettings};
 use kraft_config::{NodeConfig, OwnLogin, PeerListener};
 use kraft_model::access::{AccessPolicy, Client, Principal};
-use kraft_model::metadata::{LinkCondition, PeerAccess, WithoutLogin};
+use kraft_model::metadata::{LinkCondition, PeerAccess};
 use kraft_tls::{PeerCertificates, Server, facts};
 
 use super::frame::{FrameError, FrameKind};
@@ -78,7 +78,7 @@ impl Guard {
     ) -> Result<Option<(Hello, Admission)>, HandshakeError> {
         let first = wire.next().await?;
         let (hello, login) = match first.kind {
-            FrameKind::Hello => (Some(Hello::read(&first)?), None),
+            FrameKind::Hello => (Some(wire::plain::<Hello>(&first)?), None),
             FrameKind::Login => (None, Some(wire::plain(&first)?)),
             other => return Err(FrameError::Unexpected(other).into()),
         };
@@ -112,9 +112,8 @@ impl Guard {
         login: Option<LoginMessage>,
         arrival: &Arrival,
     ) -> Result<Decision, HandshakeError> {
-        let PeerListener { name, is_of_controllers, without_login, .. } = &self.listener;
-        let is_for_all = *without_login == WithoutLogin::Always && self.is_open(arrival);
-        if arrival.is_alone && !is_of_controllers && !is_for_all {
+        let PeerListener { name, is_of_controllers, .. } = &self.listener;
+        if arrival.is_alone && !is_of_controllers && !self.is_open(arrival) {
             return Ok(
                 Err("serves only clients, because the cluster has no other node".to_owned()),
             );
@@ -135,10 +134,7 @@ impl Guard {
                 }
             }
             (None, None) if is_encrypted_enough => self.by_certificate(arrival),
-            (_, None) if self.is_open(arrival) => Ok(Admission {
-                is_authenticated: false,
-                condition: LinkCondition::WithoutLogin(*without_login),
-            }),
+            (_, None) if self.is_open(arrival) => Ok(Admission::OPEN),
             _ => Err(format!(
                 "has {}, also for nodes: give all nodes this protocol for it, and their keys and logins ('Logins between \
                  nodes' in docs/security.md)",
@@ -149,8 +145,7 @@ impl Guard {
 
     /// Whether the peer gets in as at a listener with PLAINTEXT.
     fn is_open(&self, arrival: &Arrival) -> bool {
-        arrival.access.allows(&LinkCondition::WithoutLogin(self.listener.without_login))
-            && (self.allows_plaintext || arrival.from.is_loopback())
+        self.listener.is_optional && (self.allows_plaintext || arrival.from.is_loopback())
     }
 
     fn by_certificate(&self, arrival: &Arrival) -> Decision {
@@ -180,7 +175,7 @@ impl Guard {
         matches!(&self.listener.login, Some(Ok(OwnLogin::Given { user, .. })) if user == name)
     }
 
-    /// This node's own user is a node in any case: earlier releases needed no permission for it.
+    /// This node's own user is a node in any case, and needs no permission.
     fn authorize(&self, principal: Principal, is_own: bool, arrival: &Arrival) -> Decision {
         let is_authenticated = principal != Principal::anonymous();
         let client = Client { principal: principal.clone(), host: arrival.from.to_string() };

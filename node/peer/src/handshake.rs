@@ -50,20 +50,6 @@ pub struct LocalPeer {
     pub credentials: Option<Credentials>,
 }
 
-/// The parts of a node's Hello that are not fixed at its start.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Announced {
-    /// The highest format level that the node supports.
-    pub newest: FormatLevel,
-    pub commit_point: Option<CommitPoint>,
-}
-
-impl Announced {
-    /// A probe opens no link, so nothing depends on these.
-    pub(super) const IN_PROBE: Announced =
-        Announced { newest: FormatLevel::NEWEST, commit_point: None };
-}
-
 /// Why a node dials another one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Purpose {
@@ -213,7 +199,7 @@ impl<S: Stream> Wire<S> {
     }
 
     pub(crate) async fn receive_hello(&mut self) -> Result<Hello, HandshakeError> {
-        Ok(Hello::read(&self.receive(FrameKind::Hello).await?)?)
+        Ok(wire::plain(&self.receive(FrameKind::Hello).await?)?)
     }
 }
 
@@ -246,7 +232,7 @@ impl LocalPeer {
         }
     }
 
-    fn hello(&self, announced: Announced, purpose: Purpose) -> Hello {
+    fn hello(&self, commit_point: Option<CommitPoint>, purpose: Purpose) -> Hello {
         let (probe, ticket, received) = match purpose {
             Purpose::Link { ticket, received } => (false, ticket, received),
             Purpose::Probe(ticket) => (true, ticket, 0),
@@ -258,12 +244,12 @@ impl LocalPeer {
             controller: self.roles.controller,
             broker: self.roles.broker,
             incarnation: self.incarnation,
-            versions: (byte(FormatLevel::TOPICS), byte(announced.newest)),
+            versions: (byte(FormatLevel::OLDEST), byte(FormatLevel::NEWEST)),
             endpoint: self.endpoint.clone(),
             probe,
             ticket,
             received,
-            commit_point: announced.commit_point,
+            commit_point,
         }
     }
 
@@ -287,13 +273,14 @@ impl LocalPeer {
             return Err(format!("node {} has reached itself", self.node));
         }
         let (oldest, newest) = hello.versions;
-        if oldest > byte(FormatLevel::NEWEST) || newest < byte(FormatLevel::TOPICS) {
+        // K7
+        if oldest > byte(FormatLevel::NEWEST) || newest < byte(FormatLevel::OLDEST) {
             return Err(format!(
-                "node {} supports versions {oldest} to {newest} of the peer protocol, node {} \
-                 versions {} to {}",
+                "the release of node {} runs at format levels {oldest} to {newest}, and that of node {} at {} to {}: \
+                 stop all nodes, and start them with the newer release",
                 hello.node,
                 self.node,
-                FormatLevel::TOPICS,
+                FormatLevel::OLDEST,
                 FormatLevel::NEWEST
             ));
         }
@@ -305,12 +292,12 @@ impl LocalPeer {
 pub(super) async fn greet<S: Stream>(
     mut wire: Wire<S>,
     local: &LocalPeer,
-    announced: Announced,
+    commit_point: Option<CommitPoint>,
     peer: NodeId,
     purpose: Purpose,
     admit: impl FnOnce(&Hello) -> Result<(), String>,
 ) -> Result<(Wire<S>, Hello), HandshakeError> {
-    wire.send(FrameKind::Hello, &local.hello(announced, purpose)).await?;
+    wire.send(FrameKind::Hello, &local.hello(commit_point, purpose)).await?;
     let hello = wire.receive_hello().await?;
     let checked = local.check(&hello).and_then(|()| match hello.node == peer {
         true => Ok(()),
@@ -347,7 +334,7 @@ pub async fn identify(
 /// The Hello of the node that was dialled.
 pub(super) async fn who_listens<S: Stream>(mut wire: Wire<S>) -> Result<Hello, HandshakeError> {
     let tool = LocalPeer::tool(ClusterId::ZERO, None);
-    wire.send(FrameKind::Hello, &tool.hello(Announced::IN_PROBE, Purpose::Probe(0))).await?;
+    wire.send(FrameKind::Hello, &tool.hello(None, Purpose::Probe(0))).await?;
     wire.receive_hello().await
 }
 
@@ -357,7 +344,7 @@ pub(super) async fn welcome<S: Stream, J: Future<Output = Result<Judged, String>
     mut wire: Wire<S>,
     hello: Hello,
     local: &LocalPeer,
-    announced: Announced,
+    commit_point: Option<CommitPoint>,
     judge: impl FnOnce(Hello) -> J,
 ) -> Result<Option<(Wire<S>, Hello, bool)>, HandshakeError> {
     let judged = match local.check(&hello) {
@@ -371,12 +358,30 @@ pub(super) async fn welcome<S: Stream, J: Future<Output = Result<Judged, String>
     let ticket = if judged.has_dialled { hello.ticket } else { 0 };
     let answer = Purpose::Link { ticket, received: 0 };
     // A secured listener answers probes without a login.
-    let commit_point = announced.commit_point.filter(|_| !hello.probe);
-    let announced = Announced { commit_point, ..announced };
-    wire.send(FrameKind::Hello, &local.hello(announced, answer)).await?;
+    let commit_point = commit_point.filter(|_| !hello.probe);
+    wire.send(FrameKind::Hello, &local.hello(commit_point, answer)).await?;
     if hello.probe {
         return Ok(None);
     }
     let () = wire::plain(&wire.receive(FrameKind::Ready).await?)?;
     Ok(Some((wire, hello, judged.is_proved)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_release_without_a_running_level_gets_no_link() {
+        let [me, other] = [(); 2].map(|()| LocalPeer::tool(ClusterId(1), None));
+        let hello = Hello { node: NodeId(2), ..other.hello(None, Purpose::Probe(0)) };
+        let check = |versions| me.check(&Hello { versions, ..hello.clone() });
+        assert_eq!((check(hello.versions), check((1, 10))), (Ok(()), Ok(())));
+        for versions in [(1, 1), (1, 9), (u8::MAX, u8::MAX)] {
+            assert!(
+                check(versions).is_err_and(|why| why.contains("stop all nodes")),
+                "{versions:?}"
+            );
+        }
+    }
 }

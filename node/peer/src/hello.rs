@@ -1,20 +1,12 @@
 //! The first message of a handshake.
 
-use std::collections::BTreeMap;
-
 use kraft_config::Roles;
 use kraft_model::metadata::FormatLevel;
 use kraft_model::raft::CommitPoint;
 use kraft_model::{ClusterId, DirectoryId, Incarnation, NodeId};
-use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
-use super::frame::{FrameError, Incoming};
 use super::known::Endpoint;
-use super::wire;
-
-/// The number of fields in a Hello of the first format level.
-const FIRST_FIELDS: usize = 9;
 
 /// The lowest id of an operator's tool. No node uses such ids.
 pub(super) const FIRST_TOOL: i32 = i32::MAX - 0xffff;
@@ -44,7 +36,7 @@ pub struct Hello {
     /// the receiver cannot dial any more. 0: none.
     #[serde(default)]
     pub received: u64,
-    /// The last batch of metadata that the node has replayed (Q15). It has none below format level 10.
+    /// The last batch of metadata that the node has replayed (Q15).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub commit_point: Option<CommitPoint>,
 }
@@ -57,16 +49,6 @@ impl Hello {
     /// The highest format level of the sender's release.
     pub fn newest(&self) -> FormatLevel {
         FormatLevel(self.versions.1.into())
-    }
-
-    /// The releases of the first two levels both name only the first one. They differ in their fields.
-    pub(super) fn read(frame: &Incoming) -> Result<Hello, FrameError> {
-        let mut hello: Hello = wire::plain(frame)?;
-        let fields: BTreeMap<u64, IgnoredAny> = wire::plain(frame)?;
-        if fields.len() > FIRST_FIELDS {
-            hello.versions.1 = hello.versions.1.max(byte(FormatLevel::UNRECORDED));
-        }
-        Ok(hello)
     }
 
     /// Whether an operator's tool has sent it, whose id means nothing.

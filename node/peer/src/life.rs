@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use kraft_base::faults::Faulty;
-use kraft_model::metadata::{FormatLevel, LinkCondition, WithoutLogin};
+use kraft_model::metadata::LinkCondition;
 use kraft_model::{DirectoryId, NodeId};
 use kraft_platform::Connection;
 use kraft_tls::Opening;
@@ -128,23 +128,18 @@ async fn dial(
     let is_to_controller = shared.table().known.controllers().get(&peer) == Some(endpoint);
     let Some(pass) = shared.pass(is_to_controller) else { return attempt(Shown::Nothing).await };
     let error = match attempt(Shown::Pass(pass)).await {
-        Err(error) if dials_without(shared, pass, &error) => error,
+        Err(error) if dials_without(pass, &error) => error,
         dialled => return dialled,
     };
     let Ok(opened) = attempt(Shown::Nothing).await else { return Err(error) };
-    if pass.without_login == WithoutLogin::Always {
-        warn!(%peer, error = %report(&error), "the link is not encrypted");
-    } else if opened.hello.newest() >= FormatLevel::PEER_LOGINS {
-        warn!(%peer, error = %report(&error), "the link has no login: fix this before the format level is raised");
-    }
+    warn!(%peer, error = %report(&error), "the link is not encrypted");
     Ok(opened)
 }
 
 /// Whether an attempt without the pass follows one that has ended with `error`.
-pub(super) fn dials_without(shared: &Shared, pass: &Pass, error: &HandshakeError) -> bool {
+pub(super) fn dials_without(pass: &Pass, error: &HandshakeError) -> bool {
     use HandshakeError::{Dial, Refused, Slow};
-    !matches!(error, Dial { .. } | Slow | Refused { .. })
-        && shared.table().access.dials_without_login(pass.without_login)
+    !matches!(error, Dial { .. } | Slow | Refused { .. }) && pass.is_optional
 }
 
 async fn dial_with(
@@ -179,7 +174,7 @@ async fn dial_with(
         }
         let received = shared.table().received_from(peer);
         let purpose = Purpose::Link { ticket, received };
-        handshake::greet(wire, &shared.local, shared.announced(), peer, purpose, admit).await
+        handshake::greet(wire, &shared.local, shared.commit_point(), peer, purpose, admit).await
     };
     let greeted = timeout(shared.timing.handshake, greeting).await;
     let (wire, hello) = greeted.unwrap_or(Err(HandshakeError::Slow))?;
@@ -272,7 +267,7 @@ async fn answer<S: Stream>(
     };
     let judge = |hello| judge(shared, hello, certificate.as_ref(), is_authenticated);
     let welcomed =
-        handshake::welcome(wire, hello, &shared.local, shared.announced(), judge).await?;
+        handshake::welcome(wire, hello, &shared.local, shared.commit_point(), judge).await?;
     Ok(welcomed.map(|(wire, hello, is_proved)| Opened {
         wire,
         hello,
@@ -343,7 +338,7 @@ async fn linked<S: Stream>(shared: &Arc<Shared>, opened: Opened<S>) -> bool {
     let Opened { mut wire, hello, dialled, is_proved, condition } = opened;
     let trust = Trust::new(is_proved);
     wire.open(&trust);
-    let (queue, queued) = link::queue(trust.clone(), hello.newest());
+    let (queue, queued) = link::queue(trust.clone());
     let pongs = queue.weak();
     let Some(link) = shared.table().enter(hello.clone(), dialled, condition, queue) else {
         return true;

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use futures_util::StreamExt;
 use kraft_base::limits::LINK_QUEUE;
-use kraft_model::metadata::FormatLevel;
 use tokio::io::AsyncWriteExt;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, Sleep, sleep};
@@ -29,8 +28,6 @@ pub(super) struct Queue {
     frames: mpsc::Sender<Outgoing>,
     bytes: Arc<AtomicUsize>,
     pub trust: Trust,
-    /// The highest level that the peer reads.
-    newest: FormatLevel,
 }
 
 /// The receiving end of a [`Queue`].
@@ -39,26 +36,20 @@ pub(super) struct Queued {
     bytes: Arc<AtomicUsize>,
 }
 
-pub(super) fn queue(trust: Trust, newest: FormatLevel) -> (Queue, Queued) {
+pub(super) fn queue(trust: Trust) -> (Queue, Queued) {
     let (sender, receiver) = mpsc::channel(LINK_QUEUE);
     let bytes = Arc::new(AtomicUsize::new(0));
-    (
-        Queue { frames: sender, bytes: bytes.clone(), trust, newest },
-        Queued { frames: receiver, bytes },
-    )
+    (Queue { frames: sender, bytes: bytes.clone(), trust }, Queued { frames: receiver, bytes })
 }
 
 impl Queue {
     pub(crate) fn weak(&self) -> WeakQueue {
         let (bytes, trust) = (self.bytes.clone(), self.trust.clone());
-        WeakQueue { frames: self.frames.downgrade(), bytes, trust, newest: self.newest }
+        WeakQueue { frames: self.frames.downgrade(), bytes, trust }
     }
 
-    /// Never waits. K7: the peer gets no message that its release cannot read.
+    /// Never waits.
     pub(crate) fn push(&self, message: Message) -> Result<(), LinkError> {
-        if message.level() > self.newest {
-            return Err(LinkError::OldPeer);
-        }
         let frame = wire::frame(message)?;
         let length = frame.len();
         let queued = self.bytes.fetch_add(length, Ordering::Relaxed);
@@ -83,13 +74,12 @@ pub(super) struct WeakQueue {
     frames: mpsc::WeakSender<Outgoing>,
     bytes: Arc<AtomicUsize>,
     trust: Trust,
-    newest: FormatLevel,
 }
 
 impl WeakQueue {
     fn upgrade(&self) -> Option<Queue> {
         let (bytes, trust) = (self.bytes.clone(), self.trust.clone());
-        self.frames.upgrade().map(|frames| Queue { frames, bytes, trust, newest: self.newest })
+        self.frames.upgrade().map(|frames| Queue { frames, bytes, trust })
     }
 }
 

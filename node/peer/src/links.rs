@@ -18,7 +18,7 @@ use tracing::{debug, warn};
 use super::event::{LinkError, LinkEvent, LinkId, Timing};
 use super::gone::{self, Verdict};
 use super::guard::Guard;
-use super::handshake::{Announced, LocalPeer};
+use super::handshake::LocalPeer;
 use super::handshake_limits::HandshakeLimits;
 use super::hello::Hello;
 use super::known::Endpoint;
@@ -71,7 +71,6 @@ pub(super) struct Shared {
     pub known: watch::Sender<()>,
     /// Set if this node issues certificates.
     pub issuer: OnceLock<Arc<Issuer>>,
-    newest: OnceLock<FormatLevel>,
     passes: OnceLock<Passes>,
 }
 
@@ -114,7 +113,6 @@ impl Links {
             warned: Rarely::default(),
             known: watch::Sender::new(()),
             issuer: OnceLock::new(),
-            newest: OnceLock::new(),
             passes: OnceLock::new(),
         };
         Links { shared: Arc::new(shared), guard: None }
@@ -147,12 +145,6 @@ impl Links {
         self.shared.issuer.get_or_init(|| issuer);
     }
 
-    /// Sets the highest format level that this node announces, before the first link. The default is that of this
-    /// release.
-    pub fn announce(&self, newest: FormatLevel) {
-        self.shared.newest.get_or_init(|| newest);
-    }
-
     /// Q15: sets the commit point that this node announces to its next peers.
     pub fn announce_commit_point(&self, point: Option<CommitPoint>) {
         self.shared.table().commit_point = point;
@@ -168,13 +160,9 @@ impl Links {
         self.shared.table().require(level);
     }
 
-    /// Sets what this node shows at secured listeners, before the first link. `level` is the one at which it has last
-    /// seen the cluster.
-    pub fn log_in_with(&self, passes: Passes, level: Option<FormatLevel>) {
+    /// Sets what this node shows at secured listeners, before the first link.
+    pub fn log_in_with(&self, passes: Passes) {
         self.shared.passes.get_or_init(|| passes);
-        if let Some(level) = level {
-            self.shared.table().access.know_level(level);
-        }
     }
 
     /// The same links for a secured listener: the connections that the result accepts must pass `guard`.
@@ -246,10 +234,8 @@ impl Links {
     /// As for [`Links::send`].
     pub fn respond(&self, link: LinkId, message: Message) -> Result<(), LinkError> {
         let sent = self.reply(link, message);
-        match sent {
-            Err(LinkError::Full) => self.reject(link, "it takes no more responses"),
-            Err(LinkError::OldPeer) => self.reject(link, "its release cannot read a response"),
-            _ => {}
+        if matches!(sent, Err(LinkError::Full)) {
+            self.reject(link, "it takes no more responses");
         }
         sent
     }
@@ -282,9 +268,8 @@ impl Shared {
         &self.dialling[turn % self.dialling.len()]
     }
 
-    pub(crate) fn announced(&self) -> Announced {
-        let newest = self.newest.get().copied().unwrap_or(FormatLevel::NEWEST);
-        Announced { newest, commit_point: self.table().commit_point }
+    pub(crate) fn commit_point(&self) -> Option<CommitPoint> {
+        self.table().commit_point
     }
 
     pub(crate) fn pass(&self, is_to_controller: bool) -> Option<&Pass> {

@@ -1,7 +1,7 @@
 //! The messages between nodes after the handshake.
 
 use kraft_model::cleaner::PurgePoint;
-use kraft_model::metadata::{FormatLevel, Request, Response};
+use kraft_model::metadata::{Request, Response};
 use kraft_model::raft::{VoterChange, VoterChangeError};
 use kraft_model::replica::{FetchOutcome, FetchPosition, Marker, Objection};
 use kraft_model::share::Store;
@@ -90,49 +90,6 @@ pub enum Message {
     NotContinued(raft::CommitPoint),
 }
 
-impl Message {
-    /// The level that a node needs to read this message (K7).
-    pub fn level(&self) -> FormatLevel {
-        match self {
-            Message::ReplicaFetched(fetched) if fetched.has_doubt() => FormatLevel::REPAIRS,
-            Message::Transaction { question: TransactionQuestion::Share { .. }, .. }
-            | Message::TransactionAnswer {
-                answer:
-                    TransactionAnswer::Loaded(_)
-                    | TransactionAnswer::Stored(_)
-                    | TransactionAnswer::Standings(_),
-                ..
-            } => FormatLevel::SHARE_GROUPS,
-            Message::Transaction { question: TransactionQuestion::Registry(_), .. }
-            | Message::TransactionAnswer { answer: TransactionAnswer::Registry(_), .. } => {
-                FormatLevel::PEER_LOGINS
-            }
-            Message::Quorum(_)
-            | Message::ReplicaFetch(_)
-            | Message::ReplicaFetched(_)
-            | Message::DescribeQuorum { .. }
-            | Message::QuorumDescribed { .. }
-            | Message::ChangeVoters { .. }
-            | Message::VotersChanged { .. }
-            | Message::Ping
-            | Message::Pong => FormatLevel::TOPICS,
-            Message::CleanPoints(_)
-            | Message::HighWatermarks { .. }
-            | Message::HighWatermarksFound { .. }
-            | Message::Transaction { .. }
-            | Message::TransactionAnswer { .. } => FormatLevel::GROUPS,
-            Message::Repair {
-                repair: Repair::Purged(_) | Repair::Adopted(_) | Repair::Cleaned(_),
-                ..
-            } => FormatLevel::PEER_LOGINS,
-            Message::Repair { .. } => FormatLevel::REPAIRS,
-            Message::NotContinued(_) => FormatLevel::COMMIT_POINTS,
-            Message::Controller { request, .. } => request.level(),
-            Message::ControllerReply { response, .. } => response.level(),
-        }
-    }
-}
-
 /// A fetcher's request: the changes since its last one. Each shard of the follower is a fetcher,
 /// which has one request in flight per leader.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -179,12 +136,6 @@ pub(super) struct FetchedHeader {
     pub partitions: Vec<(TopicPartition, FetchPosition, FetchOutcome<Option<Attached>>)>,
 }
 
-impl ReplicaFetched {
-    fn has_doubt(&self) -> bool {
-        self.partitions.iter().any(|it| matches!(it.outcome, FetchOutcome::Shorter(_)))
-    }
-}
-
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FetchedPartition {
     pub id: TopicPartition,
@@ -227,8 +178,7 @@ pub enum Supply<B> {
     Records(B),
     /// The replica may have them, but does not know yet that they are committed.
     Later,
-    /// The replica has no records from there on. Up to release 61297757 it meant only the first
-    /// one.
+    /// The replica has no records from there on.
     Never,
 }
 

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use kraft_base::limits::HANDSHAKE_TIME;
 use kraft_config::{OwnLogin, PeerListener};
-use kraft_model::metadata::WithoutLogin;
 use kraft_platform::Connection;
 use kraft_tls::{Client, check_own_certificate};
 
@@ -13,7 +12,7 @@ use super::handshake::{self, HandshakeError, Stream, Wire};
 use super::hello::Hello;
 use super::{dial, login};
 
-/// By the second one listeners of all releases tell a node from a client.
+/// By the second one listeners tell a node from a client.
 const PROTOCOLS: &[&[u8]] = &[LOGIN_PROTOCOL, PROTOCOL];
 
 /// The TLS and the login for one listener of other nodes.
@@ -21,7 +20,8 @@ const PROTOCOLS: &[&[u8]] = &[LOGIN_PROTOCOL, PROTOCOL];
 pub struct Pass {
     pub tls: Option<Arc<Client>>,
     pub login: Option<OwnLogin>,
-    pub without_login: WithoutLogin,
+    /// If the handshake with it fails, the link does without.
+    pub is_optional: bool,
 }
 
 /// A node's passes. There is none for a listener with PLAINTEXT.
@@ -39,7 +39,7 @@ impl Pass {
         Ok(Pass {
             tls: tls.transpose().map_err(|why| why.to_string())?.map(Arc::new),
             login: listener.login.clone().transpose()?,
-            without_login: listener.without_login,
+            is_optional: listener.is_optional,
         })
     }
 

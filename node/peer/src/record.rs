@@ -2,7 +2,7 @@
 //!
 //! The number of a kind is Kafka's API key for the record with that name. Snapshots contain the
 //! same records. The golden files have an example of each. A changed body needs a new version,
-//! and a new kind or version a format level (`Record::level`).
+//! and a new kind or version a format level.
 
 use bytes::Bytes;
 use kraft_model::inline::Nodes;

@@ -10,7 +10,6 @@ mod moments;
 mod progress;
 mod quiet;
 mod resources;
-mod upgrade;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -28,7 +27,7 @@ use crate::network::Network;
 use crate::node::Node;
 use crate::process::Process;
 use crate::setup::Setup;
-use crate::shape::{MORE_NODES, Shape, UPGRADE, VOTERS, address, orders_dir};
+use crate::shape::{MORE_NODES, Shape, VOTERS, address, orders_dir};
 use crate::workload::{self, PARTITIONS, Shared, TOPIC, Workload};
 use crate::{clock, errors, power, replicas};
 use headers::CHANGED_HEADERS;
@@ -64,9 +63,6 @@ struct Cluster {
     sent: SentMessages,
     /// The broker whose unregistration is requested, and not committed yet.
     unregistering: Option<NodeId>,
-    /// The voter that keeps the previous release, until the upgrade is complete.
-    upgraded_last: Option<u8>,
-    changed_releases: u64,
     network: Network,
     nodes: Vec<Node>,
     /// Until the end of the workload.
@@ -100,7 +96,6 @@ impl Cluster {
         let clients = Process::start(&network, address(CLIENTS), State::new(), 0, work);
         let clients = Some(clients.expect("a runtime can be built"));
         let (counts, has_lost_log) = (BTreeMap::new(), false);
-        let upgraded_last = shape.is_upgraded.then(|| random.u8(VOTERS));
         Cluster {
             random,
             shape,
@@ -109,8 +104,6 @@ impl Cluster {
             plans: Vec::new(),
             sent: SentMessages::default(),
             unregistering: None,
-            upgraded_last,
-            changed_releases: 0,
             network,
             nodes,
             clients,
@@ -141,7 +134,6 @@ impl Cluster {
             if clock::elapsed().as_millis().is_multiple_of(16) {
                 self.judge_descriptors()?;
             }
-            self.judge_level()?;
             self.judge_disks().map_err(Failure)?;
             self.unregistering.take_if(|broker| self.judge.broker_epoch(*broker).is_none());
             self.use_moments();
@@ -208,7 +200,6 @@ impl Cluster {
                 tracing::info!("fault {number} is due");
                 self.fault()?;
             }
-            self.change_release();
             for _ in 0..self.random.u64(0..=self.faults.pause) {
                 if self.steps.is_some_and(|most| self.judge.steps() >= most) {
                     return Ok(());
@@ -231,7 +222,6 @@ impl Cluster {
         self.network.heal();
         self.network.end_slow_disks();
         self.nodes.iter().for_each(Node::repair_disk);
-        self.finish_upgrade()?;
         if self.steps.is_none() {
             self.try_progress()?;
             self.try_damage(setup)?;
@@ -247,7 +237,6 @@ impl Cluster {
             }
             if self.workload.borrow().is_judged {
                 self.end_clients()?;
-                self.wait_for_stored_levels()?;
                 self.wait_for_repairs()?;
                 self.wait_for_flushes()?;
                 self.wait_for_compaction()?;
@@ -286,7 +275,6 @@ impl Cluster {
             self.counts.iter().map(|(it, count)| (it.name(), *count)).collect();
         counts.insert("acknowledged records", self.workload.borrow().history.acknowledged() as u64);
         counts.extend(&self.workload.borrow().done);
-        counts.insert("changed releases", self.changed_releases);
         counts.insert("read records", self.workload.borrow().history.read_records() as u64);
         counts.insert("metadata records", self.judge.metadata_records());
         counts.insert("moves of the balancer", self.judge.auto_moves());
@@ -296,14 +284,10 @@ impl Cluster {
     }
 }
 
-/// The names of what a run may do without: more nodes than necessary, an upgrade, clients, and kinds of faults.
+/// The names of what a run may do without: more nodes than necessary, clients, and kinds of faults.
 pub fn parts() -> Vec<&'static str> {
     let faults = Fault::ALL.iter().map(|fault| fault.name());
-    [MORE_NODES, UPGRADE, CHANGED_HEADERS]
-        .into_iter()
-        .chain(workload::CLIENTS)
-        .chain(faults)
-        .collect()
+    [MORE_NODES, CHANGED_HEADERS].into_iter().chain(workload::CLIENTS).chain(faults).collect()
 }
 
 /// A whole run.

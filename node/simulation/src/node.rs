@@ -7,7 +7,6 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use kraft_model::NodeId;
-use kraft_model::metadata::FormatLevel;
 use kraft_node::config::{FlushPolicy, NodeConfig};
 use kraft_node::descriptors::Descriptors;
 use kraft_node::supervisor::{NodeError, Threads, live};
@@ -54,8 +53,6 @@ pub(crate) struct Node {
 
 struct Running {
     process: Process,
-    /// The newest level of its release.
-    release: FormatLevel,
     /// Until it gets an order to stop.
     stop: Option<UnboundedSender<()>>,
     ended: Ended,
@@ -155,16 +152,9 @@ impl Node {
         let workers = if self.config.roles.broker { self.config.worker_threads } else { 0 };
         let process = Process::start(network, self.address, self.disk.clone(), workers, main);
         let process = process.expect("a runtime can be built");
-        let (stop, resumes_at, release) = (Some(stop), Duration::ZERO, self.config.newest_level);
-        self.running = Some(Running {
-            process,
-            release,
-            stop,
-            ended,
-            resumes_at,
-            restarts_at: None,
-            checkpoint: None,
-        });
+        let (stop, resumes_at) = (Some(stop), Duration::ZERO);
+        self.running =
+            Some(Running { process, stop, ended, resumes_at, restarts_at: None, checkpoint: None });
     }
 
     fn end(&mut self, network: &Network) {
@@ -189,23 +179,6 @@ impl Node {
                 self.judge.would_report(NodeId(self.id.into()), reports_loss, has_lost_data);
             }
         }
-    }
-
-    /// Its next processes are of the release with this newest level.
-    pub(crate) fn install(&mut self, release: FormatLevel) {
-        tracing::info!(node = self.id, %release, "gets a release");
-        self.config.newest_level = release;
-    }
-
-    pub(crate) fn running_release(&self) -> Option<FormatLevel> {
-        self.running.as_ref().map(|running| running.release)
-    }
-
-    /// Whether older releases would refuse its directory.
-    pub(crate) fn has_newest_level(&self) -> bool {
-        Disk::insert(self.disk());
-        let newest = FormatLevel::NEWEST;
-        kraft_storage::read_level(Path::new(HOME), newest).is_ok_and(|level| level == newest)
     }
 
     /// kill -9.

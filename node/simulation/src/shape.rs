@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use fastrand::Rng;
-use kraft_model::metadata::FormatLevel;
 use kraft_model::{ClusterId, DirectoryId, NodeId, ReplicaKey};
 use kraft_node::config::{NodeConfig, Sources};
 use kraft_storage::{MetaProperties, StorageError, VoterEndpoint, VoterNode, format_voter};
@@ -23,9 +22,6 @@ pub(crate) const LOG_DIRS: [&str; 2] = [HOME, "/more"];
 
 /// Without them, a cluster has three nodes that are both controllers and brokers.
 pub(crate) const MORE_NODES: &str = "more nodes";
-
-/// Without it, all nodes have this release from the beginning.
-pub(crate) const UPGRADE: &str = "upgrade";
 
 /// The controllers that vote at first.
 pub(crate) const VOTERS: RangeInclusive<u8> = 1..=3;
@@ -56,10 +52,6 @@ pub(crate) struct Shape {
     pub slowness: u64,
     /// During the faults, administrators change voters, replicas and configurations many times a second.
     pub has_busy_administrators: bool,
-    /// The nodes begin with the previous release.
-    pub is_upgraded: bool,
-    /// The newest level of that release.
-    pub previous_level: FormatLevel,
     /// Files of one broker may be damaged, and all brokers look for that every few seconds.
     pub has_bad_disk: bool,
     /// The controller moves replicas by itself, a moment after it has fenced a broker.
@@ -108,8 +100,6 @@ impl Shape {
             is_crowded,
             slowness,
             has_busy_administrators: random.bool(),
-            is_upgraded: setup.seed % 4 == 1 && !is_dynamic && setup.has(UPGRADE),
-            previous_level: FormatLevel(FormatLevel::NEWEST.0 - 1 - (setup.seed / 4 % 6) as i16),
             has_bad_disk: setup.seed.is_multiple_of(2),
             has_balancer: setup.seed % 5 == 2 && setup.has("balancer"),
             has_two_dirs: setup.seed.is_multiple_of(3),
@@ -171,9 +161,6 @@ impl Shape {
             config.time_slice = Duration::ZERO;
         }
         config.faults = self.skips_time.then(orders_dir);
-        if self.is_upgraded {
-            config.newest_level = self.previous_level;
-        }
         config
     }
 

@@ -7,14 +7,13 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 /// The counters that are not faults.
-const RESULTS: [&str; 7] = [
+const RESULTS: [&str; 6] = [
     "moves of the balancer",
     "steps",
     "simulated seconds",
     "acknowledged records",
     "read records",
     "metadata records",
-    "changed releases",
 ];
 
 pub struct Totals {

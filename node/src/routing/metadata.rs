@@ -9,7 +9,7 @@ use kraft_broker::lifecycle::{self, Lifecycle};
 use kraft_broker::shard::Partitions;
 use kraft_config::NodeConfig;
 use kraft_config::effective::Effective;
-use kraft_model::metadata::Image;
+use kraft_model::metadata::{FormatLevel, Image};
 use kraft_model::{BrokerEpoch, NodeId};
 use kraft_protocol::{Connections, RecentlyFenced};
 use tokio::sync::watch;
@@ -47,6 +47,8 @@ pub(crate) struct MetadataRoutes {
 impl MetadataRoutes {
     pub(crate) fn route(&mut self, news: QuorumNews) {
         match news {
+            // K7: no replica runs at a lower level.
+            QuorumNews::Published(image) if image.format_level() < FormatLevel::OLDEST => {}
             QuorumNews::Published(image) => self.published(image),
             QuorumNews::Skipped => self.partitions.skipped(),
             QuorumNews::Controller(id) => post(&self.lifecycle, lifecycle::Input::Controller(id)),

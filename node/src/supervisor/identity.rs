@@ -62,9 +62,9 @@ impl Identity {
     pub fn open(config: &NodeConfig) -> Result<Identity, IdentityError> {
         let log_dirs = config.log_dirs.len();
         // K8: all are read before one is locked, so that a release that is too old changes nothing.
-        let mut level = FormatLevel::TOPICS;
+        let mut level = FormatLevel::UNRECORDED;
         for path in config.directories() {
-            let found = read_level(&path, config.newest_level);
+            let found = read_level(&path, FormatLevel::NEWEST);
             level = level.max(found.map_err(|error| explain_loss(&path, error))?);
         }
         let mut directories: Vec<LogDirectory> = Vec::new();

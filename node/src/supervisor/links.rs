@@ -36,7 +36,6 @@ pub(super) fn start_links(
     let threads = workers.iter().map(|worker| worker.runtime.clone()).collect();
     let orders = local::follow_orders(config)?;
     let links = Links::dialled_on(threads, me, admit, Timing::default(), orders, dispatcher);
-    links.announce(config.newest_level);
     links.require(identity.level());
     Ok(links)
 }

@@ -27,6 +27,7 @@ mod others;
 mod own_files;
 mod panics;
 mod peer_logins;
+mod raise;
 mod redpanda;
 mod registry;
 mod run;
@@ -50,6 +51,11 @@ use crate::monitoring::metrics::OnReady;
 pub enum NodeError {
     #[error(transparent)]
     Identity(#[from] IdentityError),
+    #[error(
+        "{0}. This release needs these logins, so it does not upgrade the cluster, and has changed nothing. Give all nodes \
+         their logins ('Logins between nodes' in docs/security.md)"
+    )]
+    NoLogin(peer_logins::NoLogin),
     #[error("the metadata log in {path} cannot be opened")]
     MetadataLog { path: String, source: kraft_storage::StorageError },
     #[error("listener {listener} cannot bind {host}:{port}: {source}{hint}")]

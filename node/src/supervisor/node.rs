@@ -13,7 +13,7 @@ use kraft_broker::shard::ShardThreads;
 use kraft_config::NodeConfig;
 use kraft_controller::client::{ControllerClient, ControllerEvent, ControllerRequests};
 use kraft_controller::quorum::{self, QuorumActor};
-use kraft_model::metadata::{Endpoint, Image};
+use kraft_model::metadata::{Endpoint, FormatLevel, Image};
 use kraft_model::raft::StoredState;
 use kraft_model::{NodeId, Offset};
 use kraft_peer::{Credentials, witness};
@@ -76,7 +76,10 @@ pub struct Broker {
 impl Broker {
     /// Opens the logs. After a kill this includes reading their last segments.
     pub async fn start_up(self, threads: &Threads) -> Result<(), NodeError> {
-        let Broker { parts, images, leader, news, address, siblings } = self;
+        let Broker { parts, mut images, leader, news, address, siblings } = self;
+        if parts.identity.level() < FormatLevel::OLDEST && parts.metadata_end > Offset::ZERO {
+            super::raise::wait(&mut images).await;
+        }
         let broker = start_broker(parts, threads, &siblings).await?;
         // From here on the broker receives every image and leader. These are the latest ones
         // before. There can be none in between, because the quorum runs on this thread.
@@ -95,7 +98,7 @@ impl NodeSupervisor {
     /// Starts the parts of a node in the order of their dependencies, except the broker, because
     /// the quorum must not wait for it.
     pub async fn start_up(
-        mut config: Arc<NodeConfig>,
+        config: Arc<NodeConfig>,
         identity: Identity,
         descriptors: Descriptors,
         stop: mpsc::UnboundedSender<Stop>,
@@ -111,8 +114,7 @@ impl NodeSupervisor {
 
         let (log, stored) = open_metadata_log(&config, &metrics)?;
         let metadata_end = kraft_model::log::Log::end(&log);
-        let level = peer_logins::known_level(&identity, &log);
-        let passes = peer_logins::passes(&mut config, level, &log);
+        let passes = peer_logins::passes(&config, &log);
         let workers = start_workers(&config)?;
         let own_endpoints = controller_endpoints(&config, &for_peers);
         let endpoint = peer_endpoint(&config, &for_clients, &for_peers, &own_endpoints);
@@ -126,7 +128,7 @@ impl NodeSupervisor {
 
         let credentials = peer_credentials(&config, &metrics, &children)?;
         let links = start_links(&config, &identity, endpoint, credentials, &workers, dispatcher)?;
-        links.log_in_with(passes, level);
+        links.log_in_with(passes);
         links.announce_commit_point(log.commit_point());
         witness::with(|witness| witness.linked(&links));
         certificates::start_issuing(&config, &links, &children)?;

@@ -82,7 +82,7 @@ fn check_vote(
     needs_vote: bool,
 ) -> Result<(), StorageError> {
     let is_empty = log.end() == Offset::ZERO && stored == StoredState::default();
-    let level = read_level(&config.metadata_log_dir, config.newest_level)?;
+    let level = read_level(&config.metadata_log_dir, FormatLevel::NEWEST)?;
     if is_empty && level > FormatLevel::UNRECORDED {
         return Err(StorageError::MetadataLost { dir: dir.to_owned() });
     }

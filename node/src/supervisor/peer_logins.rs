@@ -5,8 +5,6 @@ use std::sync::Arc;
 use kraft_base::audit::Audit;
 use kraft_base::secure::sasl::FailedLogins;
 use kraft_config::{NodeConfig, PeerListener};
-use kraft_model::log::Log;
-use kraft_model::metadata::{FormatLevel, WithoutLogin};
 use kraft_peer::{Guard, Links, Pass, Passes};
 use kraft_storage::MetadataLog;
 use kraft_tls::Server;
@@ -15,44 +13,42 @@ use tracing::warn;
 use super::NodeError;
 use super::certificates::{self, Holder};
 use super::children::Children;
-use super::identity::Identity;
 use super::listeners::Bound;
 use crate::monitoring::metrics::Metrics;
 
-/// The level at which this node has last seen the cluster. `None` if it has never had metadata.
-pub(super) fn known_level(identity: &Identity, log: &MetadataLog) -> Option<FormatLevel> {
-    (identity.level() > FormatLevel::UNRECORDED || log.last_epoch() > 0).then(|| identity.level())
+/// Why nodes cannot log in to each other at a listener.
+#[derive(Debug, thiserror::Error)]
+#[error("nodes cannot log in to each other at listener {listener}: {why}")]
+pub struct NoLogin {
+    listener: String,
+    why: String,
 }
 
-/// Loads this node's passes. If they cannot work, a raise of the level would cut the node off for good. So in an older
-/// cluster it announces the level before.
-pub(super) fn passes(
-    config: &mut Arc<NodeConfig>,
-    level: Option<FormatLevel>,
-    log: &MetadataLog,
-) -> Passes {
+/// Loads this node's passes, and finds those that cannot work.
+pub(super) fn load(config: &NodeConfig) -> (Passes, Vec<NoLogin>) {
     let mut faults = Vec::new();
     let mut load = |name: Option<&String>| {
         let listener = config.peer_listeners.get(name?).filter(|it| it.is_between_nodes)?;
         let pass = Pass::of_node(listener);
         let checked = pass.clone().and_then(|_| check_certificate(config, listener));
-        let fault = checked.err().filter(|_| listener.without_login != WithoutLogin::Always);
-        faults.extend(fault.map(|why| (listener.name.clone(), why)));
+        let fault = checked.err().filter(|_| !listener.is_optional);
+        faults.extend(fault.map(|why| NoLogin { listener: listener.name.clone(), why }));
         pass.ok()
     };
     let to_controllers = load(config.controller_listeners.first());
     let to_brokers = load(Some(&config.inter_broker_listener));
+    (Passes { to_controllers, to_brokers }, faults)
+}
+
+/// This node's passes. It warns of those that cannot work.
+pub(super) fn passes(config: &NodeConfig, log: &MetadataLog) -> Passes {
+    let (passes, faults) = load(config);
     // The only voter may be the only node, which needs no login. Other nodes warn for themselves.
     let is_only_voter = config.roles.controller && config.voters.len().max(log.voters().len()) == 1;
-    let may_be_alone = is_only_voter && config.roles.broker;
-    for (listener, why) in faults.iter().filter(|_| !may_be_alone) {
-        let needed = FormatLevel::PEER_LOGINS;
-        warn!(%listener, %why, "nodes cannot log in to each other, which they must from format level {needed} on");
-        if level.is_some_and(|level| level < needed) {
-            Arc::make_mut(config).newest_level = config.newest_level.min(FormatLevel::MIRRORS);
-        }
+    if !(is_only_voter && config.roles.broker) {
+        faults.iter().for_each(|fault| warn!("{fault}"));
     }
-    Passes { to_controllers, to_brokers }
+    passes
 }
 
 fn check_certificate(config: &NodeConfig, listener: &PeerListener) -> Result<(), String> {

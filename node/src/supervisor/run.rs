@@ -20,7 +20,7 @@ use super::controller::Resign;
 use super::identity::{Identity, IdentityError};
 use super::node::{NodeSupervisor, ShutDown};
 use super::watchdog::{self, Threads};
-use super::{NodeError, Stop, panics};
+use super::{NodeError, Stop, panics, raise};
 use crate::monitoring::metrics::OnReady;
 
 /// Threads for blocking disk operations, in addition to the arbiters. They end when idle.
@@ -57,6 +57,7 @@ pub async fn live(
 ) -> Result<(), NodeError> {
     config.open_files = config.open_files.min(descriptors.logs);
     let config = Arc::new(config);
+    raise::check_logins(&config)?;
     let identity = take_directories(&config)?;
     let (stop, mut stops) = mpsc::unbounded_channel();
     let (node, broker) = tokio::select! {

@@ -88,8 +88,7 @@ pub(super) async fn start_broker(
         faults: links.faults().clone(),
     };
     let directories = identity.data().iter().map(DirectoryState::from).collect();
-    let partitions =
-        Partitions::start_at(identity.level(), config.clone(), directories, outside, parts.shards);
+    let partitions = Partitions::start(config.clone(), directories, outside, parts.shards);
     let partitions = partitions.await.map_err(NodeError::Partitions)?;
     let children = Children::of("broker", &stop);
     children.adopt_each("the shard", partitions.ends());
@@ -166,13 +165,9 @@ pub(super) async fn start_broker(
         actix_rt::spawn(listeners::check_advertised(endpoint.clone()));
     }
 
-    // Below its level a missing log cannot wait for the longest one, so an inventory only helps to limit a known loss.
-    let has_level = identity.level() >= FormatLevel::REPAIRS;
-    let limits_loss = partitions.is_damaged() && config.newest_level >= FormatLevel::REPAIRS;
-    let inventory =
-        partitions.take_inventory(parts.metadata_end).filter(|_| has_level || limits_loss);
+    let inventory = partitions.take_inventory(parts.metadata_end);
     let registration =
-        registration(&config, &identity, &partitions, has_level && inventory.is_some(), advertised);
+        registration(&config, &identity, &partitions, inventory.is_some(), advertised);
     let unfinished = unfinished_registration(&identity, registration.previous_epoch);
     let lifecycle = Lifecycle::new(
         config.clone(),
@@ -275,7 +270,7 @@ fn registration(
         broker: config.node_id,
         incarnation: identity.incarnation,
         endpoints,
-        features: Feature::registered(config.newest_level),
+        features: Feature::registered(FormatLevel::NEWEST),
         rack: config.rack.clone(),
         directories: identity.data_ids(),
         previous_epoch: match partitions.lacks_checkpoints()

@@ -47,12 +47,8 @@ fn entry(
         states,
         statement.to_owned(),
     ];
-    let known = outcomes.iter().flat_map(|it| &it.known_violations);
-    let mut known =
-        Vec::from_iter(known.map(|it| format!("known violation ({}): {}", it.rule, it.case)));
-    known.dedup();
     let below = |note| vec![String::new(), String::new(), String::new(), format!("  {note}")];
-    [first].into_iter().chain(notes.into_iter().chain(known).map(below)).collect()
+    [first].into_iter().chain(notes.into_iter().map(below)).collect()
 }
 
 /// A search ends at its first violation, of whichever invariant. So such a model counts against each of its guarantees.

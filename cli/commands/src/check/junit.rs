@@ -67,7 +67,6 @@ mod tests {
             seconds: 0.25,
             collision_chance: 0.0,
             verdict: if as_expected { Verdict::Holds } else { Verdict::Violated },
-            known_violations: Vec::new(),
             reached: Vec::new(),
             missed: Vec::new(),
             violated: (!as_expected).then_some("one <leader> & no more"),

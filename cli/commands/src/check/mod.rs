@@ -29,7 +29,7 @@ use show::Lines;
 /// guarantees, after the models that have failed.
 ///
 /// JSON: [{model, about, invariants, bounds, tier, mutation, unique, generated, depth, seconds, collision_chance,
-/// verdict, known_violations: [{rule, invariant, case}], reached, missed, violated, rule, trace, actions,
+/// verdict, reached, missed, violated, rule, trace, actions,
 /// first_steps, explanation: {broken_rule, given, first_state, evidence}}]. 'verdict' is holds, violated,
 /// vacuous (a required state was not reached) or unfinished. The exit code is 3 if an invariant is
 /// violated or a model is vacuous or unfinished; with --mutate if the result for a bug is not the expected one.
@@ -257,19 +257,6 @@ mod tests {
                 .map(|part| text.find(part));
             assert!(places[0].is_some() && places.is_sorted(), "{text}");
         }
-    }
-
-    #[test]
-    fn a_known_violation_is_printed_beside_the_verdict() {
-        let model = kraft_check::models().into_iter().find(|model| model.name == "damage-repair");
-        let text = show::outcomes(&run::all(
-            &[run::Job::from(model.expect("the model exists"))],
-            1,
-            usize::MAX,
-            Lines::OfAll,
-        ));
-        assert!(text.contains("holds; known violation beyond the bounds: D9"), "{text}");
-        assert!(text.contains("It fails if only a broker of release"), "{text}");
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! The result of checking one model.
 
-use kraft_check::{Counterexample, Outcome as Explored, Subject, about, known_violations};
+use kraft_check::{Counterexample, Outcome as Explored, Subject, about};
 use serde::Serialize;
 
 use super::explanation::Explanation;
@@ -23,8 +23,6 @@ pub(super) struct Outcome {
     /// The probability that two states had the same fingerprint, so that one of them was skipped.
     pub collision_chance: f64,
     pub verdict: Verdict,
-    /// The cases beyond the bounds in which the shipped rules violate one of the invariants.
-    pub known_violations: Vec<KnownViolation>,
     pub reached: Vec<&'static str>,
     pub missed: Vec<&'static str>,
     /// The violated invariant, and the rule for which it was written.
@@ -39,13 +37,6 @@ pub(super) struct Outcome {
     pub explanation: Option<Explanation>,
     /// Whether the verdict is the expected one.
     pub as_expected: bool,
-}
-
-#[derive(Clone, Copy, Debug, Serialize)]
-pub(super) struct KnownViolation {
-    pub rule: &'static str,
-    pub invariant: &'static str,
-    pub case: &'static str,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
@@ -79,9 +70,6 @@ impl Outcome {
         let violation: Option<&Counterexample> = explored.violation.as_ref();
         let steps = violation.map_or(&[][..], |violation| &violation.steps);
         let actions = Vec::from_iter(steps.iter().map(|step| step.action.clone()));
-        let known = known_violations(model).filter(|_| mutation.is_none()).map(|known| {
-            KnownViolation { rule: known.rule, invariant: known.invariant, case: known.case }
-        });
         Outcome {
             about: match tier.or(mutation) {
                 Some(_) => about(model).unwrap_or_default().subject,
@@ -108,7 +96,6 @@ impl Outcome {
             seconds: explored.seconds,
             collision_chance: explored.collision_chance(),
             verdict,
-            known_violations: known.collect(),
             reached: names(true),
             missed: names(false),
             violated: violation.map(|violation| violation.property),
@@ -125,11 +112,7 @@ impl Outcome {
         match (self.verdict, self.violated) {
             (Verdict::Violated, Some(property)) => format!("VIOLATED: {property}"),
             (Verdict::Violated, None) => "VIOLATED".to_owned(),
-            (Verdict::Holds, _) if self.known_violations.is_empty() => "holds".to_owned(),
-            (Verdict::Holds, _) => {
-                let rules = Vec::from_iter(self.known_violations.iter().map(|known| known.rule));
-                format!("holds; known violation beyond the bounds: {}", rules.join(", "))
-            }
+            (Verdict::Holds, _) => "holds".to_owned(),
             (Verdict::Unfinished, _) => "unfinished".to_owned(),
             (Verdict::Vacuous, _) => format!("VACUOUS: never {}", self.missed.join(", ")),
         }

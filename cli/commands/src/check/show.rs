@@ -4,7 +4,7 @@ use kraft_output::{grouped, or_dash, table};
 
 use super::explanation::Explanation;
 use super::guarantees;
-use super::outcome::{KnownViolation, Outcome, Verdict};
+use super::outcome::{Outcome, Verdict};
 
 /// The models that get lines of their own.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -56,10 +56,6 @@ pub(super) fn summary(outcomes: &[Outcome]) -> String {
         text += &format!(
             "\n{model}: {about}\n  bounds: {bounds}; collision chance {collision_chance:.0e}\n"
         );
-        for KnownViolation { rule, invariant, case } in &outcome.known_violations {
-            text += &format!("  known violation beyond these bounds ({rule}): {invariant}\n");
-            text += &format!("    It fails if {case}.\n");
-        }
         if outcome.verdict != Verdict::Holds {
             continue;
         }

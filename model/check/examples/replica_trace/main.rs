@@ -358,7 +358,6 @@ impl History {
             // None changes anything that the specification has.
             Event::ProducersChecked { .. }
             | Event::Announced { .. }
-            | Event::MayReport
             | Event::Mirrors(_)
             | Event::Timeout(Timer::Report) => vec![("event", Value::Text("ProducersChecked"))],
             Event::Objection { follower, broker_epoch, objection } => vec![

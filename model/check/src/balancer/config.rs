@@ -10,7 +10,7 @@ use Incident::{
 
 const PLAIN: BalancerModel = BalancerModel {
     name: "balancer",
-    rules: Mutated(None),
+    rules: Mutated::SHIPPED,
     capacities: &[],
     racks: &[],
     absent: 0,

@@ -7,7 +7,7 @@ use kraft_model::inline::Nodes;
 use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION};
 use kraft_model::metadata::{
     BrokerHeartbeat, BrokerRegistration, Brokers, Controller, ControllerDefaults, Effect, Endpoint,
-    Event, Feature, FormatLevel, Image, NewTopic, Notice, ReportSpace, Request, SecurityProtocol,
+    Event, Feature, FormatLevel, Image, NewTopic, ReportSpace, Request, SecurityProtocol,
 };
 use kraft_model::{
     BrokerEpoch, ClusterId, DirectoryId, Epoch, Incarnation, NodeId, Offset, TopicPartition,
@@ -124,7 +124,6 @@ impl State {
         (self.controller, self.pause) = (controller(model), 0);
         self.measured.clear();
         self.dead.values_mut().for_each(|checks| *checks = 0);
-        self.step(Event::Notice(Notice::Linked { node: ME, newest: FormatLevel::NEWEST }));
         self.step(Event::Loaded(image.into()));
         self.step(Event::Lead { epoch: Epoch(1), next });
     }

@@ -19,7 +19,7 @@ pub struct ReplayModel {
     pub rules: Mutated,
 }
 
-pub const REPLAY: ReplayModel = ReplayModel { name: "broker-replay", rules: Mutated(None) };
+pub const REPLAY: ReplayModel = ReplayModel { name: "broker-replay", rules: Mutated::SHIPPED };
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct State {

@@ -58,7 +58,7 @@ const POLICY: CleaningPolicy = CleaningPolicy {
 /// Records without producers.
 pub(super) const KEYS: CleanerModel = CleanerModel {
     name: "cleaner",
-    rules: Mutated(None),
+    rules: Mutated::SHIPPED,
     policy: POLICY,
     script: &[],
     prelude: &[],

@@ -35,7 +35,7 @@ fn with(policy: CleaningPolicy) -> CleanerModel {
 fn a_new_replica_with_two_leaders_needs_no_marker() {
     let steps = [clean(1, 3), ReplaceDisk, Fetch(2), Elect(1), Fetch(2), Fetch(2)];
     let first_open = |bug| {
-        let model = CleanerModel { rules: Mutated(bug), ..LEADERS };
+        let model = CleanerModel { rules: Mutated { bug, ..Mutated::SHIPPED }, ..LEADERS };
         let mut state = State::initial(&model);
         steps.into_iter().for_each(|action| state.apply(&model, action));
         state.replicas[2].log.producers(&state.written).first_open()

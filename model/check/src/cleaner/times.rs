@@ -28,7 +28,7 @@ pub struct TimesModel {
 }
 
 pub const TIMES: TimesModel =
-    TimesModel { name: "cleaner-times", rules: Mutated(None), cleanings: 5 };
+    TimesModel { name: "cleaner-times", rules: Mutated::SHIPPED, cleanings: 5 };
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct State {

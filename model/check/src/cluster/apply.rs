@@ -2,9 +2,7 @@
 
 use crate::shared::Shared;
 use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION};
-use kraft_model::metadata::{
-    Controller, ControllerDefaults, Event, Image, NewTopic, Notice, Request,
-};
+use kraft_model::metadata::{Controller, ControllerDefaults, Event, Image, NewTopic, Request};
 use kraft_model::replica;
 use kraft_model::{Epoch, NodeId};
 
@@ -25,10 +23,7 @@ impl ClusterModel {
         };
         let controller = |index: i32| {
             let me = NodeId(100 + index);
-            let mut controller = Controller::with_rules(me, CLUSTER, defaults, self.rules);
-            let release = Notice::Linked { node: me, newest: self.level };
-            controller.step(Event::Notice(release), &mut Vec::new());
-            Shared::new(controller)
+            Shared::new(Controller::with_rules(me, CLUSTER, defaults, self.rules))
         };
         let empty = Shared::new(Published::new(Image::default()));
         let mut state = State {
@@ -57,7 +52,6 @@ impl ClusterModel {
             true => self.run_immediate_steps(&mut state),
             false => self.run_until_idle(&mut state),
         }
-        assert_eq!(state.quorum.newest().format_level(), self.level);
         state.left = self.left;
         state
     }

@@ -17,7 +17,6 @@ impl Checked for ClusterModel {
         let Budget { resends, kills, failovers, reassignments, configs, repeats, .. } = self.left;
         let (min_isr, replicas) = (self.min_isr, self.replicas.len());
         let fresh = if self.is_fresh { ", a new partition" } else { "" };
-        let level = crate::frame::old_level(self.level);
         let lost = if self.loses_responses { ", lost fetch responses" } else { "" };
         let faulty = match self.faulty {
             all if all.len() == BROKERS => String::new(),
@@ -41,7 +40,7 @@ impl Checked for ClusterModel {
              out, {silences} silent followers, {clean_stops} clean stops, {kills} kills, \
              {lossy_stops} power failures, {reassignments} reassignments, {configs} changes of \
              min.insync.replicas, {repeats} repeated requests, {resends} resends\
-             {operator}{faulty}{kept}{lost}{fresh}{level}{given}"
+             {operator}{faulty}{kept}{lost}{fresh}{given}"
         )
     }
 

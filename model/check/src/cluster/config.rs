@@ -1,7 +1,5 @@
 //! The configurations of the model, and their bounds.
 
-use kraft_model::metadata::FormatLevel;
-
 use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 
 use super::state::Budget;
@@ -16,8 +14,6 @@ use super::{
 pub struct ClusterModel {
     pub name: &'static str,
     pub rules: Mutated,
-    /// The newest format level of all nodes, at which the cluster begins.
-    pub level: FormatLevel,
     pub min_isr: i32,
     /// Whether no broker has replayed the creation of the partition at the start.
     pub is_fresh: bool,
@@ -76,8 +72,7 @@ pub(super) const ONE_RECORD: Budget = Budget {
 
 pub(super) const NO_FAULTS: ClusterModel = ClusterModel {
     name: "cluster",
-    rules: Mutated(None),
-    level: FormatLevel::NEWEST,
+    rules: Mutated::SHIPPED,
     min_isr: 2,
     is_fresh: false,
     replicas: &[0, 1, 2],

@@ -8,8 +8,8 @@ use crate::memo::Memo;
 use crate::shared::Shared;
 use kraft_model::broker::{Effect, Effects, Event, PreviousEpoch, Timer};
 use kraft_model::metadata::{
-    BrokerRegistration, Endpoint, FORMAT_FEATURE, FormatLevel, Inventory, METADATA_VERSION,
-    METADATA_VERSION_FEATURE, Request, Response, SecurityProtocol,
+    BrokerRegistration, Endpoint, Feature, FormatLevel, Inventory, Request, Response,
+    SecurityProtocol,
 };
 use kraft_model::replica;
 use kraft_model::replica::small_log::SmallLog;
@@ -175,13 +175,11 @@ impl ClusterModel {
         self.request(state, to, id, request);
     }
 
-    /// D1: with the logs that the broker has found, if the cluster's level has such a request.
+    /// D1: with the logs that the broker has found.
     fn register(&self, broker: &Broker, index: usize, run: u8) -> Request {
-        let registration = registration(index, run, broker.previous_epoch, self.level);
+        let registration = registration(index, run, broker.previous_epoch);
         let logs = Inventory::new(broker.disk.map(|_| ID), broker.replayed.end);
-        let request = Request::RegisterWithLogs(registration.clone(), logs);
-        let is_known = request.level() <= broker.replayed.format_level();
-        if is_known { request } else { Request::RegisterBroker(registration) }
+        Request::RegisterWithLogs(registration, logs)
     }
 
     /// The response of the controller.
@@ -223,12 +221,6 @@ impl ClusterModel {
                 Some(view) => {
                     if state.brokers[index].replica.is_none() {
                         state.brokers[index].change(|broker| self.create_replica(broker, index));
-                    }
-                    let replica = state.brokers[index].replica.as_ref();
-                    if let Some(upgrade) =
-                        replica.and_then(|it| it.upgrade_to(image.format_level()))
-                    {
-                        self.step(state, index, upgrade);
                     }
                     self.step(state, index, replica::Event::View(Box::new(*view)));
                 }
@@ -356,12 +348,7 @@ pub(super) fn next_image(state: &State, index: usize) -> Option<&Shared<Publishe
     state.quorum.published.iter().find(|image| image.end > replayed)
 }
 
-fn registration(
-    index: usize,
-    run: u8,
-    previous_epoch: BrokerEpoch,
-    level: FormatLevel,
-) -> BrokerRegistration {
+fn registration(index: usize, run: u8, previous_epoch: BrokerEpoch) -> BrokerRegistration {
     let endpoint = Endpoint {
         listener: String::new(),
         host: String::new(),
@@ -373,10 +360,7 @@ fn registration(
         broker: node(index),
         incarnation: Incarnation(u128::from(run)),
         endpoints: vec![endpoint],
-        features: vec![
-            (METADATA_VERSION_FEATURE.to_owned(), 1, METADATA_VERSION),
-            (FORMAT_FEATURE.to_owned(), 1, level.0),
-        ],
+        features: Feature::registered(FormatLevel::NEWEST),
         rack: None,
         directories: vec![DirectoryId(index as u128 + 1)],
         previous_epoch,

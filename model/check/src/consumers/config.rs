@@ -44,7 +44,7 @@ pub(super) const NOTHING: Budget =
 /// Two clients, and nothing that happens to them.
 pub(super) const CALM: ConsumerModel = ConsumerModel {
     name: "consumers",
-    rules: Mutated(None),
+    rules: Mutated::SHIPPED,
     clients: 2,
     partitions: 2,
     epochs: 4,

@@ -6,8 +6,8 @@ use kraft_model::inline::Nodes;
 use kraft_model::metadata::config::MIN_INSYNC_REPLICAS;
 use kraft_model::metadata::{
     AlterPartition, BrokerHeartbeat, BrokerRegistration, ConfigChange, ConfigOp, ElectLeaders,
-    ElectionType, Endpoint, Event, METADATA_VERSION, METADATA_VERSION_FEATURE, NewTopic, Notice,
-    Partition, ReassignPartition, Request, ResourceKind, SecurityProtocol, Timer, TopicRef,
+    ElectionType, Endpoint, Event, Feature, FormatLevel, NewTopic, Notice, Partition,
+    ReassignPartition, Request, ResourceKind, SecurityProtocol, Timer, TopicRef,
 };
 use kraft_model::{BrokerEpoch, Epoch, Offset, TopicPartition};
 
@@ -28,7 +28,8 @@ impl ControllerModel {
             stop: Stop::Clean,
             stopping: false,
         };
-        let shipped = ControllerModel { rules: Mutated(None), ..self.clone() };
+        let shipped =
+            ControllerModel { rules: Mutated { bug: None, ..self.rules }, ..self.clone() };
         let state = State {
             machine: Shared::new(shipped.controller()),
             tail: Shared::new(Vec::new()),
@@ -295,7 +296,7 @@ impl Turn<'_> {
                 port: 1,
                 protocol: SecurityProtocol::Plaintext,
             }],
-            features: vec![(METADATA_VERSION_FEATURE.to_owned(), 1, METADATA_VERSION)],
+            features: Feature::registered(FormatLevel::NEWEST),
             rack: None,
             directories: vec![process.directory(at)],
             previous_epoch,

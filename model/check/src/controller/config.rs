@@ -109,7 +109,8 @@ pub(super) const NO_EVENTS: Budget = Budget {
 /// One partition on three brokers, without faults.
 pub(super) const NO_FAULTS: ControllerModel = ControllerModel {
     name: "controller",
-    rules: Mutated(None),
+    // These brokers have no logs to report. The families `replica`, `cluster` and `damage` compare logs.
+    rules: Mutated::KAFKA,
     topics: &[&[&[1, 2, 3]]],
     moved: &[],
     min_isr: 2,

@@ -10,7 +10,7 @@ use super::state::Budget;
 /// The controller learns of the loss when the broker registers. The last member of the ISR can be the one.
 pub(super) const LOSS: DamageModel = DamageModel {
     name: "damage",
-    rules: Mutated(None),
+    rules: Mutated::SHIPPED,
     min_isr: 1,
     leader_epochs: 3,
     left: Budget { appends: 1, stops: 3, harms: 1, deletions: 0, resends: 0, holes: 0 },

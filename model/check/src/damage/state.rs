@@ -4,7 +4,6 @@ use std::hash::{Hash, Hasher};
 
 use kraft_model::inline::InlineVec;
 use kraft_model::log::Log;
-use kraft_model::metadata::FormatLevel;
 use kraft_model::metadata::partition::Restart;
 use kraft_model::replica::small_log::{SmallBatch, SmallLog, SmallRecord};
 use kraft_model::replica::{DataLog, Effect, Effects, Event, Replica};
@@ -81,12 +80,9 @@ pub struct History {
 
 impl Broker {
     /// A new process with this log.
-    pub fn new(index: usize, rules: Mutated, mut log: SmallLog, high_watermark: Offset) -> Broker {
+    pub fn new(index: usize, rules: Mutated, log: SmallLog, high_watermark: Offset) -> Broker {
         let (id, producers) = (TopicPartition::default(), log.producers_at(log.end()));
-        let mut replica = Replica::new(rules, id, node(index), high_watermark, producers);
-        if let Some(upgrade) = replica.upgrade_to(FormatLevel::NEWEST) {
-            replica.step(&mut log, upgrade, &mut Effects::new());
-        }
+        let replica = Replica::new(rules, id, node(index), high_watermark, producers);
         Broker { stopped: None, replica, log, has_hole: false }
     }
 }

@@ -7,7 +7,7 @@ use kraft_model::inline::Nodes;
 use kraft_model::metadata::partition::{
     Brokers, Cause, Election, LogEnd, Policy, Restart, alter, change, refusal, reported,
 };
-use kraft_model::metadata::{Finding, FormatLevel, IsrProposal, LogReport, Partition, ReportedEnd};
+use kraft_model::metadata::{Finding, IsrProposal, LogReport, Partition, ReportedEnd};
 use kraft_model::replica::{EpochMut, View};
 use kraft_model::{BrokerEpoch, ErrorCode, NodeId, TopicPartition};
 
@@ -15,13 +15,20 @@ use super::fault::Trouble;
 use super::settings::{RuleSet, Settings};
 use crate::Mutated;
 
-/// The machines have no injected bug. They are the instances of the other models, so nothing is compiled twice.
-pub(super) const NO_BUG: Mutated = Mutated(None);
+impl RuleSet {
+    /// The machines have no injected bug. They are the instances of the other models, so nothing is compiled twice.
+    pub(super) fn of_machines(self) -> Mutated {
+        match self {
+            RuleSet::Kraft => Mutated::SHIPPED,
+            RuleSet::Kafka | RuleSet::KafkaWithoutElr => Mutated::KAFKA,
+        }
+    }
+}
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Controller {
     pub partition: Partition,
-    pub level: FormatLevel,
+    rules: Mutated,
     policy: Policy,
     registrations: Vec<Registration>,
 }
@@ -59,7 +66,7 @@ impl Brokers for Controller {
 
     fn log_end(&self, _: TopicPartition, broker: NodeId) -> LogEnd {
         let end = self.registration(broker).and_then(|known| known.log_end(&self.partition));
-        end.unwrap_or(LogEnd::before_report(self.level))
+        end.unwrap_or(LogEnd::Awaited)
     }
 }
 
@@ -73,12 +80,10 @@ impl Controller {
     /// All replicas are in the ISR, and the first one leads.
     pub(super) fn new(settings: &Settings) -> Controller {
         let replicas = settings.brokers();
-        let (level, min_isr) = match settings.rules {
-            RuleSet::Kraft => (FormatLevel::NEWEST, settings.min_isr),
-            // This level has neither reports nor objections.
-            RuleSet::Kafka => (FormatLevel::FEATURES, settings.min_isr),
+        let min_isr = match settings.rules {
+            RuleSet::Kraft | RuleSet::Kafka => settings.min_isr,
             // With this minimum the ELR gets only the last member of the ISR. The leaders still have the configured one.
-            RuleSet::KafkaWithoutElr => (FormatLevel::FEATURES, 1),
+            RuleSet::KafkaWithoutElr => 1,
         };
         let register = |&broker| Registration {
             broker,
@@ -89,7 +94,7 @@ impl Controller {
         let leader = replicas.first().copied();
         Controller {
             partition: Partition { replicas, isr: replicas, leader, ..Partition::default() },
-            level,
+            rules: settings.rules.of_machines(),
             policy: Policy { min_isr, unclean: settings.unclean },
             registrations: replicas.iter().map(register).collect(),
         }
@@ -102,9 +107,9 @@ impl Controller {
         active: Nodes,
         gone: &[NodeId],
     ) -> Partition {
-        // At this level an unclean election does not wait for reports.
-        let level = FormatLevel::FEATURES;
-        let mut controller = Controller { partition, level, ..Controller::new(settings) };
+        // With these rules an unclean election does not wait for reports.
+        let mut controller =
+            Controller { partition, rules: Mutated::KAFKA, ..Controller::new(settings) };
         for known in &mut controller.registrations {
             known.is_fenced = !active.contains(&known.broker) || gone.contains(&known.broker);
         }
@@ -141,7 +146,7 @@ impl Controller {
                     Registration { broker, epoch, is_fenced: true, reported: None };
             }
             Request::AlterPartition(proposal) => {
-                let granted = alter(&self.partition, broker, &proposal, self, NO_BUG);
+                let granted = alter(&self.partition, broker, &proposal, self, self.rules);
                 if granted == Err(ErrorCode::IneligibleReplica) {
                     self.partition.apply(&refusal(proposal.id));
                 }
@@ -165,13 +170,13 @@ impl Controller {
             has_flushed_before_ack: settings.flush,
         };
         let restart = Restart {
-            is_intact: last.has_lost_nothing(NO_BUG),
+            is_intact: last.has_lost_nothing(self.rules),
             has_log: trouble != Trouble::LostDisk,
             has_any_loss: trouble == Trouble::LostDisk,
             is_rolled_back: false,
         };
         match settings.rules {
-            RuleSet::Kraft => restart.cause(broker, &self.partition, NO_BUG),
+            RuleSet::Kraft => restart.cause(broker, &self.partition, self.rules),
             RuleSet::Kafka if trouble != Trouble::Stopped => Cause::LostTail(broker),
             RuleSet::Kafka | RuleSet::KafkaWithoutElr => Cause::Left(broker),
         }
@@ -179,7 +184,7 @@ impl Controller {
 
     fn apply(&mut self, cause: Cause) {
         let id = TopicPartition::default();
-        if let Some(record) = change(id, &self.partition, cause, self.policy, self, NO_BUG) {
+        if let Some(record) = change(id, &self.partition, cause, self.policy, self, self.rules) {
             self.partition.apply(&record);
         }
         // An outdated report would only make equal states look different.

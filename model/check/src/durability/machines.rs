@@ -12,7 +12,7 @@ use kraft_model::replica::{
 };
 use kraft_model::{ErrorCode, NodeId, Offset, TopicPartition};
 
-use super::controller::{Controller, NO_BUG, Request};
+use super::controller::{Controller, Request};
 use super::fault::Trouble;
 use super::settings::Settings;
 use super::state::{Host, State};
@@ -61,7 +61,7 @@ impl Machines<'_> {
     /// A partition without records, in which each follower has fetched from the leader.
     pub(super) fn healthy(&self) -> State {
         let host = |&id| {
-            let broker = Shared::new(started(id, SmallLog::default(), Offset::ZERO));
+            let broker = Shared::new(self.started(id, SmallLog::default(), Offset::ZERO));
             Host { broker, trouble: None, island: None }
         };
         let hosts = self.settings.brokers().iter().map(host).collect();
@@ -214,9 +214,6 @@ impl Machines<'_> {
         match input {
             Input::Event(event) => replica.step(log, event, &mut effects),
             Input::Metadata(controller) => {
-                if let Some(upgrade) = replica.upgrade_to(controller.level) {
-                    replica.step(log, upgrade, &mut effects);
-                }
                 let view = Box::new(controller.view(self.settings));
                 replica.step(log, Event::View(view), &mut effects);
             }
@@ -232,7 +229,7 @@ impl Machines<'_> {
                         high_watermark = replica.high_watermark();
                     }
                 }
-                *broker = started(id, *log, high_watermark);
+                *broker = self.started(id, *log, high_watermark);
                 return effects;
             }
         }
@@ -246,11 +243,11 @@ impl Machines<'_> {
         replica.forget_irrelevant_state(false);
         effects
     }
-}
 
-/// A new process.
-fn started(id: NodeId, log: SmallLog, high_watermark: Offset) -> Broker {
-    let partition = TopicPartition::default();
-    let replica = Replica::new(NO_BUG, partition, id, high_watermark, Producers::default());
-    Broker { stop: None, replica, log }
+    /// A new process.
+    fn started(&self, id: NodeId, log: SmallLog, high_watermark: Offset) -> Broker {
+        let (rules, partition) = (self.settings.rules.of_machines(), TopicPartition::default());
+        let replica = Replica::new(rules, partition, id, high_watermark, Producers::default());
+        Broker { stop: None, replica, log }
+    }
 }

@@ -50,7 +50,7 @@ pub(super) const NOTHING: Budget = Budget {
 /// Two clients without faults.
 pub(super) const CALM: GroupModel = GroupModel {
     name: "group",
-    rules: Mutated(None),
+    rules: Mutated::SHIPPED,
     clients: 2,
     generations: 3,
     are_static: false,

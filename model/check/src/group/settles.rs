@@ -41,7 +41,7 @@ fn a_group_can_always_become_stable() {
         assert!(count > 1_000 && stuck.is_none(), "{left:?}: stuck in {stuck:#?}");
     }
     let hangs = aim(Budget { hangs: 1, ..NOTHING });
-    let endless = GroupModel { rules: Mutated(Some(Bug::NoSyncTimer)), ..hangs };
+    let endless = GroupModel { rules: Mutated::with(Bug::NoSyncTimer), ..hangs };
     assert!(stuck_state(&endless, is_settled).1.is_some(), "a leader that hangs is not removed");
     let lagging = GroupModel { lag: 1, ..aim(Budget { failovers: 1, ..NOTHING }) };
     assert!(stuck_state(&lagging, is_settled).1.is_none());

@@ -1,15 +1,12 @@
 //! The actions of the model.
 
-use kraft_model::metadata::config::CONSUMER_SESSION_TIMEOUT;
 use kraft_model::metadata::{
-    BrokerRegistration, ConfigChange, ConfigOp, Endpoint, Event, FORMAT_FEATURE, Feature,
-    FeatureUpdate, FormatLevel, Notice, Request, ResourceKind, SecurityProtocol,
-    TRANSACTION_FEATURE,
+    BrokerRegistration, Endpoint, Event, FORMAT_FEATURE, Feature, FeatureUpdate, FormatLevel,
+    Notice, Request, SecurityProtocol,
 };
-use kraft_model::quota::{Entity, Name, QuotaChange, QuotaKind, Rate};
 use kraft_model::{BrokerEpoch, DirectoryId, Incarnation};
 
-use super::config::LevelsModel;
+use super::config::{LevelsModel, NEW, OLD};
 use super::state::{BROKER, CLUSTER, LEADER, State, VOTER, id};
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -27,68 +24,17 @@ pub enum Action {
     Replay(usize),
     Register,
     Commit,
-    Ask(Wish),
-}
-
-/// The requests of operators.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Wish {
     Raise,
-    LowerTransactionVersion,
-    /// Both in one request.
-    RaiseAndLower,
-    SetQuota,
-    ConfigureGroup,
     Unregister,
 }
 
-impl Wish {
-    const ALL: [Wish; 6] = [
-        Wish::Raise,
-        Wish::LowerTransactionVersion,
-        Wish::RaiseAndLower,
-        Wish::SetQuota,
-        Wish::ConfigureGroup,
-        Wish::Unregister,
-    ];
-
-    fn request(self) -> Request {
-        let update = |name: &str, level, is_downgrade| FeatureUpdate {
-            name: name.into(),
-            level,
-            is_downgrade,
-        };
-        let raise = update(FORMAT_FEATURE, FormatLevel::NEWEST.0, false);
-        let lower = update(TRANSACTION_FEATURE, 1, true);
-        let updates = |updates| Request::UpdateFeatures { updates, validate_only: false };
-        match self {
-            Wish::Raise => updates(vec![raise]),
-            Wish::LowerTransactionVersion => updates(vec![lower]),
-            Wish::RaiseAndLower => updates(vec![lower, raise]),
-            Wish::SetQuota => {
-                let entity = Entity { user: Some(Name::new(None)), client_id: None, ip: None };
-                let rates = vec![(QuotaKind::Mutation, Some(Rate::new(1.0)))];
-                let changes = vec![QuotaChange { entity, rates }];
-                Request::AlterQuotas { changes, validate_only: false }
-            }
-            Wish::ConfigureGroup => {
-                let ops = vec![(CONSUMER_SESSION_TIMEOUT.into(), ConfigOp::Set("50000".into()))];
-                let (kind, resource) = (ResourceKind::Group, "g".into());
-                let changes = vec![ConfigChange { kind, resource, ops, replace: false }];
-                Request::AlterConfigs { changes, validate_only: false }
-            }
-            Wish::Unregister => Request::UnregisterBroker { broker: id(BROKER) },
-        }
-    }
-}
-
 impl State {
-    pub fn list_actions(&self, model: &LevelsModel, actions: &mut Vec<Action>) {
+    pub fn list_actions(&self, actions: &mut Vec<Action>) {
         let leader = self.nodes[LEADER].release;
         for (node, it) in self.nodes.iter().enumerate() {
             if it.release.is_none() {
                 // A release refuses a directory of a level that it lacks.
-                let releases = [model.old, FormatLevel::NEWEST].into_iter();
+                let releases = [OLD, NEW].into_iter();
                 let releases = releases.filter(|release| *release >= it.stored);
                 actions.extend(releases.map(|release| Action::Start { node, release }));
             } else if self.stops_left > 0 {
@@ -109,8 +55,9 @@ impl State {
         if leader.is_some() && self.committed < self.log.len() {
             actions.push(Action::Commit);
         }
-        let readable = Wish::ALL.into_iter().filter(|wish| Some(wish.request().level()) <= leader);
-        actions.extend(readable.map(Action::Ask));
+        if leader.is_some() {
+            actions.extend([Action::Raise, Action::Unregister]);
+        }
     }
 
     pub fn apply(&mut self, model: &LevelsModel, action: Action) {
@@ -131,7 +78,12 @@ impl State {
             Action::Replay(node) => self.replay(node),
             Action::Register => self.register(),
             Action::Commit => self.commit(),
-            Action::Ask(wish) => self.ask(wish.request()),
+            Action::Raise => {
+                let (name, level) = (FORMAT_FEATURE.into(), NEW.0);
+                let updates = vec![FeatureUpdate { name, level, is_downgrade: false }];
+                self.ask(Request::UpdateFeatures { updates, validate_only: false });
+            }
+            Action::Unregister => self.ask(Request::UnregisterBroker { broker: id(BROKER) }),
         }
     }
 

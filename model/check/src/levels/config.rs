@@ -4,42 +4,30 @@ use kraft_model::metadata::FormatLevel;
 
 use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 
+/// The newest levels of two releases that follow each other.
+pub(super) const OLD: FormatLevel = FormatLevel::OLDEST;
+pub(super) const NEW: FormatLevel = FormatLevel(OLD.0 + 1);
+
 /// One configuration of the model.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LevelsModel {
     pub name: &'static str,
     pub rules: Mutated,
-    /// The newest level of the release from which the cluster is upgraded.
-    pub old: FormatLevel,
     /// How often processes end.
     pub stops: u8,
     /// The length of the metadata log.
     pub batches: usize,
 }
 
-pub(super) const PREVIOUS: LevelsModel = LevelsModel {
-    name: "levels",
-    rules: Mutated(None),
-    // The first level with coordinators. It lacks the records of all later ones.
-    old: FormatLevel::GROUPS,
-    stops: 4,
-    batches: 4,
-};
-
-pub(super) const FIRST: LevelsModel =
-    LevelsModel { name: "levels-first", old: FormatLevel::TOPICS, ..PREVIOUS };
+pub(super) const UPGRADE: LevelsModel =
+    LevelsModel { name: "levels", rules: Mutated::SHIPPED, stops: 4, batches: 4 };
 
 /// The configurations that must hold.
 pub fn configurations() -> Vec<Configuration> {
-    vec![configuration!(PREVIOUS, Tier::Quick), configuration!(FIRST, Tier::Quick)]
+    vec![configuration!(UPGRADE, Tier::Quick)]
 }
 
 /// Known bugs, each with a configuration that must find it.
 pub fn mutations() -> Vec<Mutation> {
-    vec![
-        mutation!(RecordAboveLevel, PREVIOUS),
-        mutation!(RecordAboveLevel, FIRST),
-        mutation!(RaiseWithoutVoters, PREVIOUS),
-        mutation!(RaiseWithStoppedNode, PREVIOUS),
-    ]
+    vec![mutation!(RaiseWithoutVoters, UPGRADE), mutation!(RaiseWithStoppedNode, UPGRADE)]
 }

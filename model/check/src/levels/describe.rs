@@ -7,7 +7,7 @@ use kraft_model::metadata::{FormatLevel, Record};
 use crate::Checked;
 use crate::frame::rule_of;
 
-use super::actions::{Action, Wish};
+use super::actions::Action;
 use super::config::LevelsModel;
 use super::invariants::INVARIANTS;
 use super::state::State;
@@ -20,16 +20,16 @@ impl Checked for LevelsModel {
     }
 
     fn bounds(&self) -> String {
-        let LevelsModel { old, stops, batches, .. } = self;
+        let LevelsModel { stops, batches, .. } = self;
         format!(
-            "2 voters and 1 broker, upgraded from format level {old}, {stops} stops, {batches} batches"
+            "2 voters and 1 broker, upgraded to the next format level, {stops} stops, {batches} batches"
         )
     }
 
     fn describe_step(&self, before: &State, action: &Action, after: &State) -> String {
         let mut text = sentence(*action);
         for record in after.log.iter().skip(before.log.len()).flatten() {
-            let _ = write!(text, "\nappended, of level {}: {}", record.level(), meaning(record));
+            let _ = write!(text, "\nappended: {}", meaning(record));
         }
         text
     }
@@ -56,8 +56,6 @@ fn meaning(record: &Record) -> String {
         Record::UnregisterBroker { .. } => "the broker is unregistered".to_owned(),
         Record::BrokerRegistrationChange(_) => "the broker's registration changes".to_owned(),
         Record::FeatureLevel { name, level } => format!("{name} is {level}"),
-        Record::Config(_) => "a configuration changes".to_owned(),
-        Record::ClientQuota { .. } => "a quota changes".to_owned(),
         _ => "another metadata record".to_owned(),
     }
 }
@@ -75,17 +73,7 @@ fn sentence(action: Action) -> String {
         Action::Replay(node) => format!("{} replays the committed records", NAMES[node]),
         Action::Register => "the broker registers".to_owned(),
         Action::Commit => "a batch is committed".to_owned(),
-        Action::Ask(wish) => format!("an operator asks to {}", wanted(wish)),
-    }
-}
-
-fn wanted(wish: Wish) -> &'static str {
-    match wish {
-        Wish::Raise => "raise the format level",
-        Wish::LowerTransactionVersion => "lower transaction.version",
-        Wish::RaiseAndLower => "raise the format level and lower transaction.version",
-        Wish::SetQuota => "set a quota",
-        Wish::ConfigureGroup => "configure a group",
-        Wish::Unregister => "unregister the broker",
+        Action::Raise => "an operator asks to raise the format level".to_owned(),
+        Action::Unregister => "an operator asks to unregister the broker".to_owned(),
     }
 }

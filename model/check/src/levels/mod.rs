@@ -1,9 +1,9 @@
 //! The `levels` model: an operator upgrades a cluster node by node, goes back and forth, and raises its format level at any
-//! moment, while clients ask for things that only the new release has.
+//! moment.
 //!
 //! There are two voters and a broker. The first voter is the active controller whenever it runs, and its records are
 //! committed in a later step. The models `controller` and `quorum` have failovers, sessions and lost messages. An old
-//! release is this controller with a lower newest level, which receives no request that it could not read.
+//! release is this controller with a lower newest level.
 
 mod actions;
 mod config;
@@ -13,7 +13,7 @@ mod invariants;
 mod negative_controls;
 mod state;
 
-pub use actions::{Action, Wish};
+pub use actions::Action;
 pub use config::{LevelsModel, configurations, mutations};
 pub use state::State;
 
@@ -22,7 +22,7 @@ use invariants::{INVARIANTS, WITNESSES};
 
 model!(LevelsModel {
     initial: State::initial,
-    actions: |model, state, actions| state.list_actions(model, actions),
+    actions: |_, state, actions| state.list_actions(actions),
     next: |model, before, action| {
         let mut state = before.clone();
         state.apply(model, action);

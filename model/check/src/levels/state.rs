@@ -1,11 +1,11 @@
 //! The state of the model, and the steps of its controller.
 
 use kraft_model::metadata::{
-    Controller, ControllerDefaults, Effect, Event, FORMAT_FEATURE, FormatLevel, Notice, Record,
+    Controller, ControllerDefaults, Effect, Event, FormatLevel, Notice, Record,
 };
 use kraft_model::{ClusterId, Epoch, NodeId, Offset};
 
-use super::config::LevelsModel;
+use super::config::{LevelsModel, NEW, OLD};
 use crate::Mutated;
 
 pub(super) const CLUSTER: ClusterId = ClusterId(1);
@@ -50,13 +50,13 @@ pub enum Broken {
 }
 
 pub(super) fn raises(record: &Record) -> bool {
-    matches!(record, Record::FeatureLevel { name, .. } if name == FORMAT_FEATURE)
+    *record == NEW.record()
 }
 
 impl State {
     /// A fresh cluster of the old release, without links.
     pub fn initial(model: &LevelsModel) -> State {
-        let node = Node { release: Some(model.old), is_linked: false, stored: FormatLevel::TOPICS };
+        let node = Node { release: Some(OLD), is_linked: false, stored: OLD };
         let (stops_left, log) = (model.stops, Vec::new());
         let mut state = State {
             nodes: [node; 3],
@@ -66,7 +66,7 @@ impl State {
             stops_left,
             broken: None,
         };
-        state.lead(model, model.old);
+        state.lead(model, OLD);
         state.commit();
         state
     }
@@ -107,11 +107,9 @@ impl State {
 
     /// The node replays what is committed. A release that knows the level stores it.
     pub fn replay(&mut self, node: usize) {
-        let raised = self.log[..self.committed].iter().flatten().filter(|it| raises(it));
-        if let Some(level) = raised.map(Record::level).max()
-            && self.nodes[node].release >= Some(level)
-        {
-            self.nodes[node].stored = level;
+        let is_raised = self.log[..self.committed].iter().flatten().any(raises);
+        if is_raised && self.nodes[node].release == Some(NEW) {
+            self.nodes[node].stored = NEW;
         }
     }
 
@@ -147,14 +145,11 @@ impl State {
 
     /// Compares a new record with the processes that really run.
     fn judge(&self, record: &Record) -> Option<Broken> {
-        let lacks_it = |node: &usize| self.nodes[*node].release < Some(record.level());
+        let lacks_it = |node: &usize| raises(record) && self.nodes[*node].release != Some(NEW);
         let mut lacking = (0..self.nodes.len()).filter(lacks_it);
-        if raises(record) && lacking.clone().any(|node| self.is_member(node)) {
+        if lacking.clone().any(|node| self.is_member(node)) {
             return Some(Broken::EarlyRaise);
         }
-        // The first levels are not recorded. Once the second one is used, the first release is lost in any case.
-        let is_second = |it: &Record| it.level() == FormatLevel::GROUPS;
-        let is_in_use = is_second(record) && self.records().any(|it| is_second(it) || raises(it));
-        (!is_in_use && lacking.any(|node| self.nodes[node].is_linked)).then_some(Broken::Unreadable)
+        lacking.any(|node| self.nodes[node].is_linked).then_some(Broken::Unreadable)
     }
 }

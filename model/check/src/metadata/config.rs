@@ -2,15 +2,15 @@
 
 use super::mixed::{brokers, cluster, settings};
 use super::{
-    Actions, MetadataModel, State, of_brokers, of_clients, of_history, of_limits, of_operators,
-    of_partitions, of_releases,
+    Actions, MetadataModel, State, of_brokers, of_clients, of_defaults, of_history, of_limits,
+    of_operators, of_partitions,
 };
 use crate::{Configuration, Mutated, Tier, configuration};
 
 const fn of(name: &'static str, about: &'static str, actions: Actions, steps: u8) -> MetadataModel {
     MetadataModel {
         name,
-        rules: Mutated(None),
+        rules: Mutated::SHIPPED,
         brokers: "3 brokers in 2 racks",
         about,
         start: of_brokers::running,
@@ -41,14 +41,9 @@ const ACCESS: MetadataModel =
     of("metadata-access", "ACLs, users and quotas", of_operators::access, 2)
         .probed(of_clients::guarded);
 const FEATURES: MetadataModel = of("metadata-features", "features", of_operators::features, 3);
-pub(super) const UPGRADE: MetadataModel =
-    of("metadata-upgrade", "raises of the format level", of_releases::upgrades, 3)
-        .from(of_releases::upgraded)
-        .probed(of_releases::newer_requests)
-        .without_timeouts();
 const DEFAULTS: MetadataModel =
-    of("metadata-defaults", "other defaults than Kafka's", of_releases::by_default, 4)
-        .from(of_releases::with_other_defaults);
+    of("metadata-defaults", "other defaults than Kafka's", of_defaults::by_default, 4)
+        .from(of_defaults::with_other_defaults);
 
 const BROKERS: MetadataModel =
     of("metadata-brokers", "two processes of a broker", of_brokers::processes, 3);
@@ -99,12 +94,6 @@ pub(super) const MIXED: MetadataModel = MetadataModel {
     .from(cluster::newest)
     .probed(cluster::probes)
 };
-pub(super) const MIXED_OLDER: MetadataModel = MetadataModel {
-    name: "metadata-mixed-level-3",
-    about: "every form of request for 16 partitions in all conditions, format level 3",
-    actions: |_| vec![of_brokers::silent(1), of_partitions::restart(4, 2)],
-    ..MIXED.from(cluster::older).without_timeouts()
-};
 pub(super) const SETTINGS: MetadataModel =
     of("metadata-settings", "every form of request for existing settings", settings::events, 1)
         .from(settings::furnished)
@@ -126,7 +115,6 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(CONFIGS, Tier::Quick),
         configuration!(ACCESS, Tier::Quick),
         configuration!(FEATURES, Tier::Quick),
-        configuration!(UPGRADE, Tier::Quick),
         configuration!(DEFAULTS, Tier::Quick),
         configuration!(BROKERS, Tier::Quick),
         configuration!(RESTARTS, Tier::Quick),
@@ -139,7 +127,6 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(LIMITS, Tier::Quick),
         configuration!(WIDE, Tier::Quick),
         configuration!(MIXED, Tier::Quick),
-        configuration!(MIXED_OLDER, Tier::Quick),
         configuration!(SETTINGS, Tier::Quick),
         configuration!(STOPS, Tier::Quick),
     ]

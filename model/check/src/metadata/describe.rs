@@ -37,9 +37,6 @@ impl Checked for MetadataModel {
 fn words(told: &Told, action: &Action) -> String {
     let mut words = match action {
         Action::Ask(asked) => request(told, asked),
-        Action::AskOlder(asked) => {
-            format!("the controller is too old to read that {}", request(told, asked))
-        }
         Action::Notify(notice) => format!("the controller learns that {}", news(*notice)),
         Action::Expire(timer) => expiry(*timer),
         Action::Failover => "a controller takes over from a snapshot".to_owned(),

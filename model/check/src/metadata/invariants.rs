@@ -1,10 +1,9 @@
 //! The invariants, and the conditions that some state must meet.
 
-use super::config::{MIXED, MIXED_OLDER, SETTINGS, STOPS};
+use super::config::{MIXED, SETTINGS, STOPS};
 use super::mixed::{brokers, cluster, settings};
 use super::state::{
-    ANSWER, CHANGES, IDLE, MISFIT, PLACED, REPORTED, RESTORED, SENT, SNAPSHOT, TIMERS, TOLD, VALID,
-    WAITS,
+    ANSWER, CHANGES, IDLE, MISFIT, PLACED, REPORTED, RESTORED, SNAPSHOT, TIMERS, TOLD, VALID, WAITS,
 };
 use super::{MetadataModel, State};
 use crate::frame::{Invariant, Witness};
@@ -22,11 +21,6 @@ pub(super) const INVARIANTS: &[Invariant<MetadataModel>] = &[
     (REPORTED, |_, it| keeps(it, REPORTED), "K1, B3: records are valid, and fencings are logged"),
     (SNAPSHOT, |_, it| keeps(it, SNAPSHOT), "K4: an image depends only on its records"),
     (CHANGES, |_, it| keeps(it, CHANGES), "K4: a broker acts on all that it has replayed"),
-    (
-        SENT,
-        |_, it| keeps(it, SENT),
-        "K7, A46: each message and record has its level and its sender",
-    ),
     (MISFIT, |_, it| keeps(it, MISFIT), "K4: a node stops at a damaged log"),
     (RESTORED, |_, it| keeps(it, RESTORED), "P2, K6: epochs and producer ids are used once"),
     (
@@ -42,7 +36,7 @@ pub(super) fn witnesses(model: &MetadataModel) -> Vec<Witness<MetadataModel>> {
     let common: Witness<MetadataModel> =
         ("all steps are taken", |model, state| state.steps == model.steps);
     let own = match model.name {
-        name if name == MIXED.name || name == MIXED_OLDER.name => cluster::WITNESSES,
+        name if name == MIXED.name => cluster::WITNESSES,
         name if name == SETTINGS.name => settings::WITNESSES,
         name if name == STOPS.name => brokers::WITNESSES,
         _ => &[],

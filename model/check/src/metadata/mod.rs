@@ -13,11 +13,11 @@ mod mixed;
 mod negative_controls;
 mod of_brokers;
 mod of_clients;
+mod of_defaults;
 mod of_history;
 mod of_limits;
 mod of_operators;
 mod of_partitions;
-mod of_releases;
 mod state;
 mod words;
 

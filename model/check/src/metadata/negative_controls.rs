@@ -5,12 +5,11 @@ use std::sync::Arc;
 use kraft_model::metadata::{Broker, Image, NewTopic, Record, Timer};
 use kraft_model::{Bug, Epoch, NodeId, TopicId};
 
-use super::config::{MIXED, STOPS, TOPICS, UPGRADE};
+use super::config::{MIXED, STOPS, TOPICS};
 use super::of_brokers::{running, silent};
 use super::of_operators::{create, on, set_for_topic};
 use super::state::{
-    ANSWER, CHANGES, IDLE, MISFIT, PLACED, REPORTED, RESTORED, SENT, SNAPSHOT, TIMERS, TOLD, VALID,
-    WAITS,
+    ANSWER, CHANGES, IDLE, MISFIT, PLACED, REPORTED, RESTORED, SNAPSHOT, TIMERS, TOLD, VALID, WAITS,
 };
 use super::{Action, State};
 use crate::negative_control::{by_bug, in_state, invariants_of, negative_controls};
@@ -20,7 +19,6 @@ negative_controls! {
 
     a_topic_on_a_fenced_broker_is_detected: ANSWER => by_bug(Bug::InactiveInNewIsr, TOPICS),
     two_fencings_at_once_are_detected: TOLD => by_bug(Bug::FenceTwoAtOnce, TOPICS),
-    a_record_that_a_node_cannot_read_is_detected: SENT => by_bug(Bug::RecordAboveLevel, UPGRADE),
     a_timer_that_is_not_cancelled_is_detected: TIMERS => in_state(TOPICS, leave_a_timer),
     replicas_in_one_rack_are_detected: PLACED => after(forget_a_rack, replicated_topic()),
     a_fencing_without_a_report_is_detected: REPORTED => after(fence_secretly, silent(3)),

@@ -20,7 +20,7 @@ pub(super) fn defaults() -> ControllerDefaults {
 
 /// Three active brokers, and a topic on the first two.
 pub(super) fn running() -> State {
-    with_brokers(State::fresh(defaults(), FormatLevel::NEWEST), &[1, 2])
+    with_brokers(State::fresh(defaults()), &[1, 2])
 }
 
 /// Adds three active brokers, and a topic with one partition on `replicas`.
@@ -90,7 +90,7 @@ pub(super) fn processes(state: &State) -> Vec<Action> {
         BrokerRegistration { cluster: ClusterId(2), ..new() },
         BrokerRegistration { endpoints: Vec::new(), ..new() },
         BrokerRegistration { features: Vec::new(), ..new() },
-        BrokerRegistration { features: Feature::registered(FormatLevel::REPAIRS), ..new() },
+        BrokerRegistration { features: Feature::registered(FormatLevel::UNRECORDED), ..new() },
     ]);
     let mut requests: Vec<_> = registrations.into_iter().map(Request::RegisterBroker).collect();
     let logs = || state.machine.latest().partitions().map(|(id, _)| id);

@@ -3,8 +3,8 @@
 use kraft_model::TopicId;
 use kraft_model::metadata::{ConfigOp, Request, ResourceKind, TopicRef};
 
+use super::of_defaults::each_kind;
 use super::of_operators::{alter, asked, change, create, delete, grow, of_client, on};
-use super::of_releases::each_kind;
 use super::{Action, State};
 
 /// A46: the client sends a request of each kind.

@@ -7,9 +7,9 @@ use kraft_model::access::{
 use kraft_model::limits::MAX_SALT;
 use kraft_model::metadata::config::{CONSUMER_SESSION_TIMEOUT, MIN_INSYNC_REPLICAS};
 use kraft_model::metadata::{
-    AlterUsers, ConfigChange, ConfigOp, CreatePartitions, FORMAT_FEATURE, FeatureUpdate,
-    FormatLevel, NewTopic, Notice, OfClient, Request, ResourceKind, ScramCredential,
-    ScramMechanism, TRANSACTION_FEATURE, TopicRef, UserChange,
+    AlterUsers, ConfigChange, ConfigOp, CreatePartitions, FORMAT_FEATURE, FeatureUpdate, NewTopic,
+    Notice, OfClient, Request, ResourceKind, ScramCredential, ScramMechanism, TRANSACTION_FEATURE,
+    TopicRef, UserChange,
 };
 use kraft_model::quota::{Entity, Name, QuotaChange, QuotaKind, Rate};
 use kraft_model::{NodeId, Secret, TopicId};
@@ -231,12 +231,6 @@ pub(super) fn features(_: &State) -> Vec<Action> {
             requests.extend([ask(false), ask(true)]);
         }
     }
-    let node = NodeId(7);
-    let notices = [
-        Notice::Linked { node, newest: FormatLevel::GROUPS },
-        Notice::Unlinked { node, is_member: true },
-        Notice::Unlinked { node, is_member: false },
-        Notice::Voters { voters: [node].into_iter().collect(), is_dynamic: true },
-    ];
-    asked(requests).into_iter().chain(notices.map(Action::Notify)).collect()
+    let voters = Notice::Voters { voters: [NodeId(7)].into_iter().collect(), is_dynamic: true };
+    asked(requests).into_iter().chain([Action::Notify(voters)]).collect()
 }

@@ -3,8 +3,8 @@
 use kraft_model::inline::Nodes;
 use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION};
 use kraft_model::metadata::{
-    AlterPartition, ElectLeaders, ElectionType, Finding, FormatLevel, IsrProposal, LogReport,
-    Partition, ReassignPartition, ReportLogs, Request,
+    AlterPartition, ElectLeaders, ElectionType, Finding, IsrProposal, LogReport, Partition,
+    ReassignPartition, ReportLogs, Request,
 };
 use kraft_model::{
     BrokerEpoch, EpochEnd, LeaderEpoch, NodeId, Offset, PartitionEpoch, TopicId, TopicPartition,
@@ -131,7 +131,7 @@ pub(super) fn mistakes(state: &State) -> Vec<Action> {
 /// All three replicas have failed, and none is eligible. The last leader, broker 1, has registered again, and the others
 /// are active.
 pub(super) fn leaderless() -> State {
-    let state = with_brokers(State::fresh(defaults(), FormatLevel::NEWEST), &[1, 2, 3]);
+    let state = with_brokers(State::fresh(defaults()), &[1, 2, 3]);
     let state = state.after([silent(3), silent(2), silent(1), restart(2, 2), restart(1, 2)]);
     let returns = [alive(&state, 2), alive(&state, 3)];
     state.after(returns)

@@ -5,11 +5,11 @@ use std::fmt::Debug;
 
 use kraft_model::Epoch;
 use kraft_model::metadata::{
-    Controller, ControllerDefaults, Effect, Event, Fenced, FormatLevel, Image, Notice, Record,
-    Refusal, Request, Response, Timer,
+    Controller, ControllerDefaults, Effect, Event, Fenced, Image, Notice, Record, Refusal, Request,
+    Response, Timer,
 };
 
-use super::ghost::{CLUSTER, Ghost, ME, Told, is_cluster_action, level_of};
+use super::ghost::{CLUSTER, Ghost, ME, Told, is_cluster_action};
 use super::images::{endpoints, missed_changes, untouched};
 use crate::Mutated;
 
@@ -21,7 +21,6 @@ pub(super) const REPORTED: &str =
     "the controller reports every fencing, and stops only without a next epoch";
 pub(super) const SNAPSHOT: &str = "a snapshot and the log give the same image";
 pub(super) const CHANGES: &str = "the changes between two images name every replica that differs";
-pub(super) const SENT: &str = "nodes send only what they may, and what the receiver can read";
 pub(super) const MISFIT: &str = "a record that does not fit is refused, and changes nothing";
 pub(super) const RESTORED: &str =
     "restored metadata has all that its copy has, and uses no number again";
@@ -45,8 +44,6 @@ pub struct State {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Action {
     Ask(Request),
-    /// A request reaches a node that cannot pass it on, because the active controller is too old for it.
-    AskOlder(Request),
     Notify(Notice),
     Expire(Timer),
     Failover,
@@ -91,15 +88,14 @@ struct Done {
 }
 
 impl State {
-    /// A cluster without brokers, which a release with the level `newest` has begun.
-    pub(super) fn fresh(defaults: ControllerDefaults, newest: FormatLevel) -> State {
-        let machine = Controller::with_rules(ME, CLUSTER, defaults, Mutated(None));
+    /// A cluster without brokers.
+    pub(super) fn fresh(defaults: ControllerDefaults) -> State {
+        let machine = Controller::with_rules(ME, CLUSTER, defaults, Mutated::SHIPPED);
         let told = Told::of(machine.latest());
         let ghost = Ghost { told, peers: Default::default(), watch: Default::default() };
         let (timers, broken) = Default::default();
         let mut state =
             State { machine, defaults, ghost, timers, steps: 0, is_stopped: false, broken };
-        state.apply(Action::Notify(Notice::Linked { node: ME, newest }));
         state.apply(Action::Failover);
         state
     }
@@ -113,13 +109,8 @@ impl State {
         let end = self.machine.latest().end;
         match action {
             Action::Ask(request) => {
-                let found = (request.level(), request.speaks_for().is_some());
-                self.compare(SENT, found, (level_of(&request), is_cluster_action(&request)));
+                self.compare(ANSWER, request.speaks_for().is_some(), is_cluster_action(&request));
                 self.step(Event::Request { id: 0, request, entropy: end.0 as u64 });
-            }
-            Action::AskOlder(request) => {
-                let response = without_messages(self.machine.refuse_for_level(&request));
-                self.compare(ANSWER, response, self.ghost.unreadable(&request, self.defaults));
             }
             Action::Notify(notice) => drop(self.step(Event::Notice(notice))),
             Action::Expire(timer) => {
@@ -160,11 +151,6 @@ impl State {
         }
         self.judge_batches(&event, &done.batches);
         let mut records = done.records;
-        let highest = expected.level.unwrap_or(FormatLevel::TOPICS);
-        self.compare(SENT, records.iter().find(|it| it.level() > highest), None);
-        if let Event::Request { request, .. } = &event {
-            self.compare(SENT, done.responses.iter().find(|it| it.level() > request.level()), None);
-        }
         self.compare(ANSWER, &done.responses[..], expected.response.as_slice());
         self.compare(PLACED, expected.is_misplaced, false);
         self.compare(REPORTED, done.fenced, expected.fenced);

@@ -21,7 +21,7 @@ pub struct MigrationModel {
 /// The classic client gives up its partitions before it joins.
 pub(super) const EAGER: MigrationModel = MigrationModel {
     name: "migration",
-    rules: Mutated(None),
+    rules: Mutated::SHIPPED,
     partitions: 2,
     epochs: 7,
     is_cooperative: false,

@@ -152,7 +152,7 @@ impl Bounds {
         if !self.prologue.is_empty() {
             text.push_str(&format!(", after {} given steps", self.prologue.len()));
         }
-        if let Some(bug) = self.rules.0 {
+        if let Some(bug) = self.rules.bug {
             text.push_str(&format!(", with the bug {}", bug.name()));
         }
         let symmetry = if self.reductions.symmetry { ", up to renaming" } else { "" };

@@ -7,7 +7,7 @@ use kraft_model::raft::{ElectionDelay, Timer};
 /// No faults: only timers expire.
 pub(super) const NO_FAULTS: Bounds = Bounds {
     name: "quorum",
-    rules: Mutated(None),
+    rules: Mutated::SHIPPED,
     epochs: 2,
     records: 1,
     crashes: 0,

@@ -31,7 +31,7 @@ macro_rules! mutation {
     };
     ($bug:ident, $expected:ident, $erase:ident, $nodes:literal, $bounds:expr) => {{
         const SOUND: Bounds = $bounds;
-        const BOUNDS: Bounds = Bounds { rules: Mutated(Some(Bug::$bug)), ..SOUND };
+        const BOUNDS: Bounds = Bounds { rules: Mutated::with(Bug::$bug), ..SOUND };
         mutated!($bug, $expected, $erase, QuorumModel::<$nodes>::new(BOUNDS), QuorumModel::<$nodes>::new(SOUND))
     }};
 }

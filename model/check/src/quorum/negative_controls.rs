@@ -17,7 +17,7 @@ use kraft_model::{Bug, Epoch};
 const SMALL: Bounds = Bounds { records: 0, ..NO_FAULTS };
 
 fn with_bug<const N: usize>(bug: Bug, bounds: Bounds) -> QuorumModel<N> {
-    QuorumModel::new(Bounds { rules: Mutated(Some(bug)), ..bounds })
+    QuorumModel::new(Bounds { rules: Mutated::with(bug), ..bounds })
 }
 
 const TWO_CANDIDATES: Bounds = Bounds { epochs: 1, delivery: Delivery::InOrder, ..SMALL };

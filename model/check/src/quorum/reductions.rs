@@ -115,7 +115,7 @@ fn the_same_bugs_are_found_without_any_reduction() {
         (Some(Bug::VoteBeforeDurable), Bounds { crashes: 1, ..two_candidates }),
     ];
     for (bug, bounds) in cases {
-        let bounds = Bounds { rules: Mutated(bug), ..bounds };
+        let bounds = Bounds { rules: Mutated { bug, ..Mutated::SHIPPED }, ..bounds };
         let violated = |reductions| {
             let found = search_within(&with(reductions, bounds), &SearchLimits::default());
             assert!(found.complete || found.violation.is_some());

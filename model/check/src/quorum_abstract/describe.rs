@@ -12,7 +12,7 @@ impl<const N: usize> Checked for QuorumAbstract<N> {
 
     fn bounds(&self) -> String {
         let (epochs, records) = (self.bounds.epochs, self.bounds.records);
-        let with_bug = self.bounds.rules.0.map(|bug| format!(", with the bug {}", bug.name()));
+        let with_bug = self.bounds.rules.bug.map(|bug| format!(", with the bug {}", bug.name()));
         let with_bug = with_bug.unwrap_or_default();
         format!(
             "{N} voters, {epochs} epochs, {records} records, any restarts{with_bug}; \

@@ -44,7 +44,7 @@ impl ReplicaModel {
         let rules = self.rules;
         let mut state = State {
             brokers: std::array::from_fn(|index| Shared::new(Broker::new(index, rules))),
-            controller: Shared::new(Controller::new(self.level)),
+            controller: Shared::new(Controller::new()),
             fetches: Default::default(),
             alters: Default::default(),
             history: History::default(),
@@ -143,9 +143,6 @@ impl ReplicaModel {
     }
 
     fn replay(&self, state: &mut State, index: usize) {
-        if let Some(upgrade) = state.brokers[index].replica.upgrade_to(self.level) {
-            self.step(state, index, upgrade);
-        }
         let metadata = Input::Metadata(state.controller.clone(), self.flush);
         self.step_input(state, index, metadata);
     }

@@ -1,6 +1,6 @@
 //! The model's name, its bounds and its steps in words.
 
-use crate::frame::{after_given, old_level};
+use crate::frame::{after_given, other_rules};
 use crate::scene::Scene;
 use crate::{Checked, StepCheck};
 
@@ -25,12 +25,12 @@ impl Checked for ReplicaModel {
         };
         let fresh = if self.is_fresh { ", a new partition" } else { "" };
         let shells = self.shells.map(super::ShellBudget::in_words).unwrap_or_default();
-        let (level, given) = (old_level(self.level), after_given(self.prelude));
+        let (rules, given) = (other_rules(self.rules), after_given(self.prelude));
         format!(
             "{BROKERS} brokers, 1 partition, min.insync.replicas {MIN_ISR}, {appends} records, \
              {leader_epochs} leader epochs, {fences} fencings, {silences} silent followers, \
              {clean_stops} stops that lose nothing, {lossy_stops} power failures, {resends} resends, \
-             fetches {fetches}, acknowledged from the {flush}{late}{shells}{fresh}{level}{given}"
+             fetches {fetches}, acknowledged from the {flush}{late}{shells}{fresh}{rules}{given}"
         )
     }
 

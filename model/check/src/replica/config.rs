@@ -2,7 +2,6 @@
 
 use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation, step_mutation};
 use kraft_model::LeaderEpoch;
-use kraft_model::metadata::FormatLevel;
 
 use super::shell::ShellBudget;
 use super::state::Budget;
@@ -13,7 +12,6 @@ use super::{Action, RESIGNS, Witness};
 pub struct ReplicaModel {
     pub name: &'static str,
     pub rules: Mutated,
-    pub level: FormatLevel,
     /// Acknowledge records only when they are flushed.
     pub flush: bool,
     /// Whether the records are a transaction: one of its producer, and then the marker.
@@ -37,8 +35,7 @@ pub struct ReplicaModel {
 /// Two records, three leader epochs, and no faults.
 const NO_FAULTS: ReplicaModel = ReplicaModel {
     name: "replica",
-    rules: Mutated(None),
-    level: FormatLevel::NEWEST,
+    rules: Mutated::SHIPPED,
     flush: false,
     is_transaction: false,
     fetches_in_flight: false,
@@ -185,9 +182,8 @@ pub(super) const OUTAGE: ReplicaModel = ReplicaModel {
     ..NO_FAULTS
 };
 
-/// A cluster of an earlier release, until its level is raised: it has no reports and no objections.
-const OLD_LEVEL: ReplicaModel =
-    ReplicaModel { name: "replica-level-3", level: FormatLevel::FEATURES, ..FRESH };
+/// The rules of `kraft durability --rules kafka`: there are no reports and no objections.
+const KAFKA: ReplicaModel = ReplicaModel { name: "replica-kafka", rules: Mutated::KAFKA, ..FRESH };
 
 /// All faults at once.
 pub const FAULTS: ReplicaModel = ReplicaModel {
@@ -208,7 +204,7 @@ pub(super) fn configurations() -> Vec<Configuration> {
         configuration!(PAGE_CACHE, Tier::Quick),
         configuration!(LATE_OBJECTION, Tier::Quick),
         configuration!(SUCCESSOR, Tier::Quick),
-        configuration!(OLD_LEVEL, Tier::Quick),
+        configuration!(KAFKA, Tier::Quick),
         configuration!(OUTAGE, Tier::Full),
         configuration!(FLUSHED, Tier::Full),
         configuration!(RESTARTS_FLUSHED, Tier::Full),

@@ -5,7 +5,7 @@ use kraft_model::metadata::partition::{
     Brokers, Cause, Election, LogEnd, Policy, Restart, alter, change, check_registration, refusal,
     reported,
 };
-use kraft_model::metadata::{FormatLevel, IsrProposal, LogReport, Partition, ReportedEnd};
+use kraft_model::metadata::{IsrProposal, LogReport, Partition, ReportedEnd};
 use kraft_model::replica::{EpochMut, View};
 use kraft_model::{BrokerEpoch, Bug, ErrorCode, NodeId, Rules, TopicPartition};
 
@@ -36,7 +36,6 @@ pub(super) fn node(index: usize) -> NodeId {
 pub struct Controller {
     pub partition: Partition,
     pub registrations: [Registration; BROKERS],
-    level: FormatLevel,
     /// D2: the logs that the replicas have reported in this leader epoch.
     ends: [Option<ReportedEnd>; BROKERS],
 }
@@ -55,10 +54,6 @@ impl Brokers for Controller {
     fn epoch(&self, broker: NodeId) -> Option<BrokerEpoch> {
         self.registration(broker).map(|it| BrokerEpoch(i64::from(it.epoch)))
     }
-
-    fn log_end(&self, _: TopicPartition, _: NodeId) -> LogEnd {
-        LogEnd::before_report(self.level)
-    }
 }
 
 /// The brokers with their reports. As in the real controller, only the handling of a report reads them.
@@ -73,8 +68,8 @@ impl Brokers for Reported<'_> {
         self.0.epoch(broker)
     }
 
-    fn log_end(&self, id: TopicPartition, broker: NodeId) -> LogEnd {
-        self.0.reported_end(broker.0 as usize).unwrap_or(self.0.log_end(id, broker))
+    fn log_end(&self, _: TopicPartition, broker: NodeId) -> LogEnd {
+        self.0.reported_end(broker.0 as usize).unwrap_or(LogEnd::Awaited)
     }
 }
 
@@ -85,7 +80,7 @@ const POLICY: Policy = Policy { min_isr: MIN_ISR, unclean: false };
 
 impl Controller {
     /// All three replicas are in the ISR, and the first one leads.
-    pub fn new(level: FormatLevel) -> Controller {
+    pub fn new() -> Controller {
         let all = (0..BROKERS).map(node);
         let partition = Partition {
             replicas: all.clone().collect(),
@@ -94,12 +89,7 @@ impl Controller {
             ..Partition::default()
         };
         let registration = Registration { epoch: 0, fenced: false };
-        Controller {
-            partition,
-            registrations: [registration; BROKERS],
-            level,
-            ends: [None; BROKERS],
-        }
+        Controller { partition, registrations: [registration; BROKERS], ends: [None; BROKERS] }
     }
 
     fn registration(&self, broker: NodeId) -> Option<&Registration> {

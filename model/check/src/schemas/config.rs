@@ -20,7 +20,7 @@ pub struct SchemasModel {
 
 pub(super) const RACES: SchemasModel = SchemasModel {
     name: "schemas",
-    rules: Mutated(None),
+    rules: Mutated::SHIPPED,
     clients: 2,
     changes: 3,
     failovers: 1,

@@ -24,7 +24,7 @@ pub(super) struct StandingModel {
 }
 
 pub(super) const STANDING: StandingModel =
-    StandingModel { name: "schemas-standing", rules: Mutated(None) };
+    StandingModel { name: "schemas-standing", rules: Mutated::SHIPPED };
 
 /// The partition. Its log begins with a record that an earlier leader may have acknowledged.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]

@@ -78,7 +78,7 @@ const PRODUCER: ProducerId = ProducerId(1);
 
 pub(super) const RECORDS: ShareModel = ShareModel {
     name: "share",
-    rules: Mutated(None),
+    rules: Mutated::SHIPPED,
     settings: SETTINGS,
     batches: &[(2, Records), (2, Records)],
     written: 2,

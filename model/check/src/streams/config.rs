@@ -40,7 +40,7 @@ pub enum Change {
 
 pub(super) const TASKS: StreamsModel = StreamsModel {
     name: "streams",
-    rules: Mutated(None),
+    rules: Mutated::SHIPPED,
     before: &[CreateSource, CreateChangelog, Join(0)],
     changes: &[Join(1), Join(2), Crash(2)],
 };

@@ -59,7 +59,7 @@ pub(super) const NOTHING: Budget = Budget {
 /// One producer without faults.
 pub(super) const CALM: TransactionModel = TransactionModel {
     name: "transactions",
-    rules: Mutated(None),
+    rules: Mutated::SHIPPED,
     clients: 1,
     transactions: 3,
     version: TransactionVersion::Two,

@@ -23,7 +23,7 @@ fn a_transaction_can_always_become_complete() {
         let (count, stuck) = stuck_state(&model, is_settled);
         assert!(count > 10 && stuck.is_none(), "{}: stuck in {stuck:#?}", model.name);
     }
-    let forgets = Mutated(Some(Bug::FailoverForgetsMarkers));
+    let forgets = Mutated::with(Bug::FailoverForgetsMarkers);
     let (_, stuck) = stuck_state(&TransactionModel { rules: forgets, ..failover }, is_settled);
     assert!(stuck.is_some(), "consumers wait for ever");
 }

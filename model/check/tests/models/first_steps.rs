@@ -11,15 +11,24 @@ fn difference(model: &impl Checked, changed: &impl Checked) -> String {
 }
 
 fn replica(model: &ReplicaModel, bug: Bug) -> String {
-    difference(model, &ReplicaModel { rules: Mutated(Some(bug)), ..model.clone() })
+    difference(
+        model,
+        &ReplicaModel { rules: Mutated { bug: Some(bug), ..model.rules }, ..model.clone() },
+    )
 }
 
 fn controller(model: &ControllerModel, bug: Bug) -> String {
-    difference(model, &ControllerModel { rules: Mutated(Some(bug)), ..model.clone() })
+    difference(
+        model,
+        &ControllerModel { rules: Mutated { bug: Some(bug), ..model.rules }, ..model.clone() },
+    )
 }
 
 fn cluster(model: &ClusterModel, bug: Bug) -> String {
-    difference(model, &ClusterModel { rules: Mutated(Some(bug)), ..model.clone() })
+    difference(
+        model,
+        &ClusterModel { rules: Mutated { bug: Some(bug), ..model.rules }, ..model.clone() },
+    )
 }
 
 /// Each of these bugs represents a rule that was changed by accident.

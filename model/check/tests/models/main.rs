@@ -56,7 +56,7 @@ samples! {
     controller: "controller-reassign",
     metadata: "metadata-brokers",
     balancer: "balancer-single",
-    levels: "levels-first",
+    levels: "levels",
     broker: "broker",
     replica: "replica-producer",
     cluster: "cluster-fresh",

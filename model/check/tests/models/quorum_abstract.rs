@@ -5,7 +5,7 @@ use kraft_check::{Mutated, counterexample, explore};
 use kraft_model::Bug;
 
 fn model(epochs: u8, records: u8, bug: Option<Bug>) -> QuorumAbstract<3> {
-    QuorumAbstract::new(Bounds { epochs, records, rules: Mutated(bug) })
+    QuorumAbstract::new(Bounds { epochs, records, rules: Mutated { bug, ..Mutated::SHIPPED } })
 }
 
 /// `tla/quorum_counts.py` compares this number with TLC's. Here it is checked without Java.

@@ -177,7 +177,7 @@ fn replaying_a_replica_leads_to_the_same_digests_and_the_same_log() {
 #[test]
 fn a_missing_rule_is_detected_at_the_step_that_needs_it() {
     let recorded = Recorded::new(vec![recorded_scene()]).expect("a recording");
-    let without = |bug| Replay::with_rules(recorded.clone(), Mutated(Some(bug)));
+    let without = |bug| Replay::with_rules(recorded.clone(), Mutated::with(bug));
     // The duplicate is the fourth event. Entry 1 is the start of the machine.
     let detected = first_divergence(without(Bug::SkipSequenceCheck));
     assert_eq!(detected, Some((5, DivergenceKind::Effects)));
@@ -187,7 +187,7 @@ fn a_missing_rule_is_detected_at_the_step_that_needs_it() {
 
 #[test]
 fn a_recorded_step_that_the_proof_does_not_allow_is_detected() {
-    let rules = Mutated(Some(Bug::HwUnderMinIsr));
+    let rules = Mutated::with(Bug::HwUnderMinIsr);
     let mut scene = Scene::with_rules(rules);
     scene.view(0, 1);
     scene.append(1, None);

@@ -2,8 +2,8 @@
 
 use crate::metadata::partition::{Cause, Election};
 use crate::metadata::{
-    Broker, BrokerHeartbeat, BrokerRegistrationChange, Fenced, FormatLevel, HeartbeatReply, Image,
-    Partition, Record, Refusal, Response, ShrinkReason,
+    Broker, BrokerHeartbeat, BrokerRegistrationChange, Fenced, HeartbeatReply, Image, Partition,
+    Record, Refusal, Response, ShrinkReason,
 };
 use crate::{Bug, ErrorCode, NodeId, Offset, Rules};
 
@@ -33,7 +33,7 @@ impl Active {
         }
         let session = self.touch(asked.broker, step);
         session.metadata_offset = session.metadata_offset.max(asked.metadata_offset);
-        if step.latest().format_level() >= FormatLevel::REPAIRS {
+        if scope.rules.compares_logs() {
             self.replayed.insert(asked.broker, asked.metadata_offset);
         }
         self.suspicion.heartbeat_received(asked.broker, step);

@@ -2,7 +2,9 @@
 
 use crate::coordinator::{Service, Unfinished};
 use crate::metadata::conceal::conceal;
-use crate::metadata::{Event, Fenced, Image, Notice, Refusal, Request, RequestId, Response, Timer};
+use crate::metadata::{
+    Event, Fenced, FormatLevel, Image, Notice, Request, RequestId, Response, Timer,
+};
 use crate::{Epoch, ErrorCode, Rules};
 
 use super::active::Active;
@@ -27,8 +29,11 @@ impl Service for MetadataService {
     fn lead<R: Rules>(&self, _: Epoch, step: &mut Step<'_, R>) -> Active {
         if step.latest().features.is_empty() {
             let mut records = bootstrap(&self.defaults);
-            records.extend(self.first_level(step.latest(), step.rules()));
+            records.push(self.first_level(step.latest(), step.rules()).record());
             step.append(records);
+        } else if step.latest().format_level() < FormatLevel::OLDEST {
+            // K7: no node without this level has a link.
+            step.append(vec![FormatLevel::OLDEST.record()]);
         }
         Active::begin(&self.defaults, step)
     }
@@ -115,15 +120,6 @@ impl MetadataService {
             }
             request => request,
         };
-        // UpdateFeatures is the way to a level, and checks what each of its updates needs.
-        // What brokers say about their logs causes only records of the first level.
-        if !matches!(
-            request,
-            Request::UpdateFeatures { .. } | Request::RegisterWithLogs(..) | Request::ReportLogs(_)
-        ) && let Err(why) = self.check_level(image, request.level(), scope.rules)
-        {
-            return request.refused(Refusal::new(ErrorCode::UnsupportedVersion, why));
-        }
         let ControllerResult { records, response } = match request {
             Request::RegisterBroker(asked) => {
                 return active.register(scope, asked, None, &self.links, step);

@@ -49,19 +49,18 @@ impl Releases {
         self.seen.get(&node).map(|seen| seen.newest)
     }
 
-    /// K7: the nodes that are known not to support `level`.
-    pub(super) fn against_use(
+    /// The nodes that are known not to support `level`.
+    pub(super) fn lacking(
         &self,
         image: &Image,
         level: FormatLevel,
         rules: impl Rules,
-    ) -> Obstacles {
+    ) -> Vec<NodeId> {
         let is_old = |node: &NodeId| {
             let registered = image.broker(*node).map(|it| FormatLevel::supported_by(&it.features));
             self.newest(*node).into_iter().chain(registered).any(|newest| newest < level)
         };
-        let old = self.members(image, rules).into_iter().filter(is_old).collect();
-        Obstacles { level, old, absent: Vec::new() }
+        self.members(image, rules).into_iter().filter(is_old).collect()
     }
 
     /// K8: those, and the nodes without a link.
@@ -71,7 +70,7 @@ impl Releases {
         level: FormatLevel,
         rules: impl Rules,
     ) -> Obstacles {
-        let Obstacles { old, .. } = self.against_use(image, level, rules);
+        let old = self.lacking(image, level, rules);
         let runs = |node: &NodeId| {
             let seen = self.seen.get(node);
             seen.is_some_and(|seen| seen.is_linked || rules.injects(Bug::RaiseWithStoppedNode))
@@ -115,8 +114,6 @@ impl fmt::Display for Obstacles {
                 all.join(", ")
             )),
         };
-        let hint = " A node also counts as old if it cannot log in to others; it warns of that at its start.";
-        let old = old.map(|old| if level >= FormatLevel::PEER_LOGINS { old + hint } else { old });
         let absent = match &absent[..] {
             [] => None,
             [one] => Some(format!(

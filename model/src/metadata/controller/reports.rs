@@ -65,7 +65,7 @@ impl Brokers for Reported<'_> {
         let report = self.ends.0.get(&(id, broker));
         let now = self.image.partition(id).zip(self.epoch(broker));
         let end = report.zip(now).and_then(|(it, (partition, epoch))| it.current(partition, epoch));
-        end.unwrap_or_else(|| self.image.log_end(id, broker))
+        end.unwrap_or(LogEnd::Awaited)
     }
 }
 

@@ -246,7 +246,7 @@ impl<'a, B: Brokers, R: Rules> Draft<'a, B, R> {
         active.retain(|&node| self.is_active(node) && end(node) != LogEnd::Offline);
         let first = active.first().copied().filter(|_| self.election == Election::Unclean);
         let usual = self.last_known_leader().or(first);
-        if active.len() < 2 || end(active[0]) == LogEnd::Unreported {
+        if active.len() < 2 || !self.rules.compares_logs() {
             return usual;
         }
         if usual.is_none() && active.len() < replicas.len() {

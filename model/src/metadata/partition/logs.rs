@@ -1,9 +1,9 @@
 //! How the state of a replica's log changes its partition (D1 to D4).
 
-use crate::metadata::{Finding, FormatLevel, Partition};
+use crate::metadata::{Finding, Partition};
 use crate::{Bug, NodeId, Rules};
 
-use super::{Brokers, Cause, Election, LogEnd};
+use super::{Brokers, Cause, Election};
 
 /// The state of one log when its broker registers again.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -31,13 +31,6 @@ impl Restart {
         } else {
             Cause::LostTail(broker)
         }
-    }
-}
-
-impl LogEnd {
-    /// What the controller knows about a log whose replica has not reported it.
-    pub fn before_report(level: FormatLevel) -> LogEnd {
-        if level < FormatLevel::REPAIRS { LogEnd::Unreported } else { LogEnd::Awaited }
     }
 }
 

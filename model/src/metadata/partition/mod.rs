@@ -42,15 +42,13 @@ pub trait Brokers {
 
     /// D2: the broker's log of a partition without a leader.
     fn log_end(&self, _id: TopicPartition, _broker: NodeId) -> LogEnd {
-        LogEnd::Unreported
+        LogEnd::Awaited
     }
 }
 
 /// What the controller knows about a log of a partition without a leader.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum LogEnd {
-    /// The cluster's format level has no reports.
-    Unreported,
     /// The replica will report it.
     Awaited,
     Known(EpochEnd),

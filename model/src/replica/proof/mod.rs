@@ -38,7 +38,7 @@ pub(super) struct State {
     strong_requests: Vec<(RequestId, Offset)>,
     /// The follower for which it has resigned in this epoch.
     successor: Option<(NodeId, BrokerEpoch)>,
-    /// The cluster's format level has objections.
+    /// False with Kafka's rules.
     may_object: bool,
     is_mirror: bool,
     start: Offset,
@@ -122,7 +122,7 @@ impl State {
             successor: resigned
                 .filter(|(epoch, ..)| *epoch == replica.view.partition.leader_epoch)
                 .map(|(_, holder, epoch)| (holder, epoch)),
-            may_object: replica.health.may_report,
+            may_object: replica.rules.compares_logs(),
             is_mirror: replica.is_mirror,
             start: log.start(),
             end: log.end(),

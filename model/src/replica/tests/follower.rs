@@ -141,26 +141,39 @@ fn truncating_records_without_a_producer_keeps_the_producer_state() {
     assert_eq!((follower.replica.producers(), state.len()), (&state, 1));
 }
 
+/// The follower gets this response. If it objects, its leader overrules it, and responds again.
+fn insist(
+    follower: &mut Bench,
+    asked: FetchPosition,
+    outcome: FetchOutcome<Option<SmallBatch>>,
+) -> Effects {
+    let fx = follower.step(answered(asked, outcome));
+    let Some(&Effect::Object { leader, objection }) = fx.first() else { return fx };
+    follower.step(Event::Overruled { leader, objection });
+    follower.step(Event::Timeout(Timer::FetchRetry));
+    follower.step(answered(asked, outcome))
+}
+
 #[test]
 fn truncating_lowers_the_high_watermark_to_the_logs_end() {
     let mut follower = Bench::new(1).holding(&[1, 1]);
     follower.replica.high_watermark = Offset(2);
     let asked = fetch_position(&follower.sees(view(0, 2, 2, &[0]))).expect("it fetches");
     let divergence = EpochEnd { epoch: 1, end: Offset(1) };
-    follower.step(answered(asked, FetchOutcome::Diverging(divergence)));
-    assert_eq!(follower.high_watermark(), 1);
+    insist(&mut follower, asked, FetchOutcome::Diverging(divergence));
+    assert_eq!((follower.log.end(), follower.high_watermark()), (Offset(1), 1));
 }
 
 #[test]
-fn an_in_sync_replica_keeps_committed_records_that_its_leader_lacks() {
+fn a_replica_keeps_committed_records_that_its_leader_lacks() {
     let mut follower = Bench::new(1).holding(&[1, 1]);
     follower.replica.high_watermark = Offset(2);
-    let asked = fetch_position(&follower.sees(view(0, 2, 2, &[0, 1]))).expect("it fetches");
+    let asked = fetch_position(&follower.sees(view(0, 2, 2, &[0]))).expect("it fetches");
     let divergence = EpochEnd { epoch: 1, end: Offset(1) };
     let shorter = FetchOutcome::OutOfRange { log_start: Offset(0), end: Offset(0) };
     for outcome in [FetchOutcome::Diverging(divergence), shorter] {
         let fx = follower.step(answered(asked, outcome));
-        assert!(fx.iter().any(|effect| matches!(effect, Effect::Reject { .. })), "{fx:?}");
+        assert!(fx.iter().any(|effect| matches!(effect, Effect::Object { .. })), "{fx:?}");
         assert_eq!((follower.log.end(), follower.high_watermark()), (Offset(2), 2));
         follower.step(Event::Timeout(Timer::FetchRetry));
     }
@@ -287,7 +300,7 @@ fn an_out_of_range_follower_truncates_restarts_or_retries() {
         follower.log.advance_start(Offset(own_start));
         let asked = fetch_position(&follower.sees(view(0, 2, 2, &[0]))).expect("it fetches");
         let (log_start, end) = (Offset(leader.0), Offset(leader.1));
-        let fx = follower.step(answered(asked, FetchOutcome::OutOfRange { log_start, end }));
+        let fx = insist(&mut follower, asked, FetchOutcome::OutOfRange { log_start, end });
         let fetching = fetch_position(&fx).map(|position| position.offset.0);
         (follower.log.start().0, follower.log.end().0, fetching)
     };
@@ -314,17 +327,6 @@ fn a_divergence_that_truncates_nothing_is_ignored() {
         "fetching again at once would repeat for ever"
     );
     assert_eq!(follower.log.end(), Offset(2));
-}
-
-#[test]
-fn a_replica_outside_the_isr_may_truncate_below_its_high_watermark() {
-    let mut follower = Bench::new(1).holding(&[1, 1]);
-    follower.replica.high_watermark = Offset(2);
-    let asked = fetch_position(&follower.sees(view(0, 2, 2, &[0]))).expect("it fetches");
-    let divergence = EpochEnd { epoch: 1, end: Offset(1) };
-    let fx = follower.step(answered(asked, FetchOutcome::Diverging(divergence)));
-    assert!(!fx.iter().any(|effect| matches!(effect, Effect::Violation(_))));
-    assert_eq!((follower.log.end(), follower.high_watermark()), (Offset(1), 1));
 }
 
 #[test]

@@ -7,7 +7,6 @@ use crate::EpochEnd;
 fn doubting(was_eligible: bool) -> Bench {
     let mut leader = Bench::new(0).holding(&[1, 1, 2]);
     leader.replica.high_watermark = Offset(1);
-    leader.step(Event::MayReport);
     let mut view = view(0, 4, 4, &[0]);
     view.partition.recovering = !was_eligible;
     leader.sees(view);

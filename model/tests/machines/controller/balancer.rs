@@ -87,10 +87,8 @@ fn a_new_broker_gets_no_partition_with_lagging_replicas() {
 }
 
 #[test]
-fn the_balancer_needs_its_level_and_ignores_wrong_input() {
-    let (mut old, mut cluster) = (Cluster::with_topic(3), Cluster::with_reports());
-    old.check_balance(0, true);
-    assert_eq!(old.image().known_brokers(), None);
+fn the_balancer_ignores_wrong_input() {
+    let mut cluster = Cluster::with_reports();
     let stale = Request::ReportSpace(ReportSpace {
         broker: NodeId(1),
         epoch: BrokerEpoch::NONE,
@@ -99,7 +97,6 @@ fn the_balancer_needs_its_level_and_ignores_wrong_input() {
         logs: Vec::new(),
     });
     assert_eq!(stale.speaks_for(), Some(NodeId(1)));
-    assert_eq!(old.ask(stale.clone()), Response::ReportSpace(Err(ErrorCode::UnsupportedVersion)));
     assert_eq!(cluster.ask(stale), Response::ReportSpace(Err(ErrorCode::StaleBrokerEpoch)));
     let entries = ",x:0:1:new:1,T:x:1:new:1,T:1:1:old:1,T:2:1:new:x,T:3:1.1.1.1.1.1.1.1.1.1.1:new:1,T:4:1.2:dead:3";
     let moves = AutoMove::read_all(&entries.replace('T', &TOPIC.to_string()));

@@ -84,7 +84,7 @@ fn a_configuration_change_leaves_room_for_the_record_that_clears_the_elrs() {
 /// Each record repeats the name of its resource, so the batch could be much larger than the request.
 #[test]
 fn a_configuration_change_is_refused_beyond_the_bytes_of_a_batch() {
-    let mut cluster = Cluster::at_newest_level();
+    let mut cluster = Cluster::new();
     let subscription = |nth: usize| ConfigChange {
         kind: ResourceKind::ClientMetrics,
         resource: format!("{nth:032000}"),

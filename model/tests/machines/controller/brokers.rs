@@ -2,7 +2,7 @@
 
 use kraft_model::metadata::{
     BrokerHeartbeat, ConfigChange, ConfigOp, ElectLeaders, ElectionType, Event, HeartbeatReply,
-    METADATA_VERSION_FEATURE, Notice, Record, Request, ResourceKind, Response, ShrinkReason, Timer,
+    Notice, Record, Request, ResourceKind, Response, ShrinkReason, Timer,
 };
 use kraft_model::{BrokerEpoch, ClusterId, DirectoryId, ErrorCode, NodeId, Offset};
 
@@ -47,8 +47,8 @@ fn a_broker_must_support_only_the_features_that_are_enabled() {
         let name = "group.version".to_owned();
         cluster.log.push(Some(Record::FeatureLevel { name, level }));
         cluster.lead();
-        let asked = cluster.registration(1, 1);
-        assert!(asked.features.iter().all(|(name, ..)| name == METADATA_VERSION_FEATURE));
+        let mut asked = cluster.registration(1, 1);
+        asked.features.retain(|(name, ..)| name != "group.version");
         assert_eq!(cluster.register(asked).err().map(|refusal| refusal.code), refused);
     }
 }

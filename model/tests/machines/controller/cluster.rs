@@ -7,9 +7,9 @@ use kraft_model::inline::Nodes;
 use kraft_model::invariant::metadata::{violated, violated_between};
 use kraft_model::metadata::{
     AlterPartition, BrokerHeartbeat, BrokerRegistration, Controller, ControllerDefaults, Effect,
-    Endpoint, Event, Fenced, HeartbeatReply, Image, IsrProposal, METADATA_VERSION,
-    METADATA_VERSION_FEATURE, NewTopic, Notice, Partition, ReassignPartition, Record, Refusal,
-    Request, RequestId, Response, SecurityProtocol, ShrinkReason, Timer,
+    Endpoint, Event, Feature, Fenced, FormatLevel, HeartbeatReply, Image, IsrProposal, NewTopic,
+    Notice, Partition, ReassignPartition, Record, Refusal, Request, RequestId, Response,
+    SecurityProtocol, ShrinkReason, Timer,
 };
 use kraft_model::{
     BrokerEpoch, ClusterId, DirectoryId, Epoch, ErrorCode, Incarnation, NodeId, Offset, TopicId,
@@ -203,7 +203,7 @@ impl Cluster {
                 port: 9092,
                 protocol: SecurityProtocol::Plaintext,
             }],
-            features: vec![(METADATA_VERSION_FEATURE.to_owned(), 1, METADATA_VERSION)],
+            features: Feature::registered(FormatLevel::NEWEST),
             rack: None,
             directories: vec![DirectoryId(id as u128 + 1)],
             previous_epoch: BrokerEpoch::NONE,

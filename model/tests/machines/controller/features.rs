@@ -6,10 +6,11 @@ use kraft_model::metadata::{
 };
 use kraft_model::{ErrorCode, NodeId};
 
-use super::cluster::{CLUSTER, Cluster, new_topic, nodes};
+use super::cluster::{CLUSTER, Cluster, nodes};
 
-const OLD: FormatLevel = FormatLevel::GROUPS;
-const NEW: FormatLevel = FormatLevel::NEWEST;
+/// The newest levels of two releases that follow each other.
+const OLD: FormatLevel = FormatLevel::OLDEST;
+const NEW: FormatLevel = FormatLevel(OLD.0 + 1);
 
 impl Cluster {
     /// An old cluster: this controller (9), voters 7 and 8, and broker 1 run these releases.
@@ -19,13 +20,6 @@ impl Cluster {
             .step(Event::Notice(Notice::Voters { voters: nodes(&[7, 8, 9]), is_dynamic: false }));
         [(9, NEW), (7, seven), (8, eight)].into_iter().for_each(|(id, it)| cluster.link(id, it));
         cluster.run_broker(1, one).expect("the cluster is at the old level");
-        cluster
-    }
-
-    /// A fresh cluster without brokers.
-    pub fn at_newest_level() -> Cluster {
-        let mut cluster = Cluster::fresh_beside(NEW);
-        cluster.commit();
         cluster
     }
 
@@ -118,13 +112,9 @@ fn a_raise_waits_for_every_voter_and_broker_and_names_them() {
 }
 
 #[test]
-fn the_transaction_version_changes_only_at_a_level_that_old_brokers_cannot_join() {
-    let lower = (TRANSACTION_FEATURE, 1, true);
+fn the_transaction_version_can_be_lowered_and_raised_again() {
     let mut cluster = Cluster::with_releases([NEW, OLD, NEW]);
-    assert_says(cluster.update(&[lower], false), "the cluster is at 2. Node 8 has a release");
-    cluster.link(8, NEW);
-    assert_says(cluster.update(&[lower], false), "Raise it with 'kraft features upgrade'");
-    assert_eq!(cluster.update(&[lower, (FORMAT_FEATURE, NEW.0, false)], false), Ok(()));
+    assert_eq!(cluster.update(&[(TRANSACTION_FEATURE, 1, true)], false), Ok(()));
     assert_eq!(cluster.image().features.get(TRANSACTION_FEATURE), Some(&1));
     assert_eq!(cluster.run_broker(2, NEW), Ok(()));
     assert_eq!(cluster.update(&[(TRANSACTION_FEATURE, 2, false)], false), Ok(()));
@@ -155,20 +145,20 @@ fn one_invalid_update_prevents_all() {
 }
 
 #[test]
-fn a_node_of_the_first_level_keeps_groups_off_also_while_it_is_down() {
-    let mut cluster = Cluster::with_releases([NEW, FormatLevel::TOPICS, NEW]);
-    cluster.start(2);
-    cluster.unlink(8);
-    let refusal = cluster.create_topic(new_topic("__consumer_offsets")).expect_err("it is refused");
-    assert_eq!(refusal.code, ErrorCode::UnsupportedVersion);
-    assert!(
-        refusal.message.starts_with("Node 8 has a release without format level 2"),
-        "{refusal}"
-    );
-    assert!(cluster.create_topic(new_topic("orders")).is_ok());
-    cluster.link(8, OLD);
-    assert!(cluster.create_topic(new_topic("__consumer_offsets")).is_ok());
-    // Such a node cannot replay this topic, whatever comes after it.
-    cluster.link(5, FormatLevel::TOPICS);
-    assert!(cluster.create_topic(new_topic("__transaction_state")).is_ok());
+fn a_controller_raises_stored_metadata_of_a_lower_level_once() {
+    for stored in [None, Some(3), Some(9)] {
+        let mut cluster = Cluster::new();
+        let mut image = cluster.image().clone();
+        image.features.remove(FORMAT_FEATURE);
+        image.features.extend(stored.map(|level| (FORMAT_FEATURE.to_owned(), level)));
+        cluster.step(Event::LostLeadership);
+        cluster.step(Event::Loaded(Box::new(image)));
+        for appended in [1, 0] {
+            cluster.batches.clear();
+            cluster.lead();
+            cluster.commit();
+            assert_eq!((cluster.image().format_level(), cluster.batches.len()), (OLD, appended));
+            cluster.step(Event::LostLeadership);
+        }
+    }
 }

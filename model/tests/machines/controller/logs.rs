@@ -1,27 +1,20 @@
 //! Losses that belong to one partition, and elections that compare logs (D1 to D4).
 
 use kraft_model::metadata::{
-    BrokerRegistration, ElectLeaders, ElectionType, Event, Feature, Finding, FormatLevel,
-    Inventory, LogReport, Notice, ReportLogs, Request, Response,
+    BrokerRegistration, ControllerDefaults, ElectLeaders, ElectionType, Finding, Inventory,
+    LogReport, ReportLogs, Request, Response,
 };
-use kraft_model::metadata::{Controller, ControllerDefaults};
 use kraft_model::{EpochEnd, ErrorCode, NodeId, Offset, TopicPartition};
 
-use super::cluster::{CLUSTER, Cluster, TOPIC};
+use super::cluster::{Cluster, TOPIC};
 
 const ID: TopicPartition = TopicPartition { topic: TOPIC, partition: 0 };
 const SECOND: TopicPartition = TopicPartition { topic: TOPIC, partition: 1 };
 
 impl Cluster {
-    /// At the newest level, with two partitions on brokers 1 to 3, and `min.insync.replicas=1`.
+    /// With two partitions on brokers 1 to 3, and `min.insync.replicas=1`.
     pub fn with_reports() -> Cluster {
-        let mut cluster = Cluster::new();
-        cluster.controller = Controller::new(NodeId(9), CLUSTER, ControllerDefaults::default());
-        cluster.log.clear();
-        cluster
-            .step(Event::Notice(Notice::Linked { node: NodeId(9), newest: FormatLevel::NEWEST }));
-        cluster.lead();
-        cluster.commit();
+        let mut cluster = Cluster::with_defaults(ControllerDefaults::default());
         (1..=3).for_each(|id| cluster.come_back(id, 0, &[], false));
         cluster.create("orders", &[&[1, 2, 3], &[1, 2, 3]]).expect("the topic is created");
         cluster
@@ -40,7 +33,6 @@ impl Cluster {
 
     fn come_back_with(&mut self, id: i32, run: u128, inventory: Inventory, damaged: bool) {
         let mut asked = BrokerRegistration { damaged, ..self.registration(id, run) };
-        asked.features = Feature::registered(FormatLevel::NEWEST);
         asked.previous_epoch =
             self.image().broker(NodeId(id)).map_or(asked.previous_epoch, |it| it.epoch);
         let response = self.ask(Request::RegisterWithLogs(asked, inventory));
@@ -58,7 +50,7 @@ impl Cluster {
         }));
     }
 
-    fn report_end(&mut self, id: i32, epoch: i32, end: i64) {
+    pub fn report_end(&mut self, id: i32, epoch: i32, end: i64) {
         self.report(id, Finding::Ends(EpochEnd { epoch, end: Offset(end) }));
     }
 

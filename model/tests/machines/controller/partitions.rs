@@ -87,7 +87,7 @@ fn one_request_cannot_alter_a_partition_twice() {
 }
 
 #[test]
-fn after_all_brokers_were_killed_the_last_leader_is_elected_whichever_returns_first() {
+fn after_all_brokers_were_killed_the_longest_log_is_elected_whichever_returns_first() {
     for order in [[1, 2, 3], [1, 3, 2], [2, 1, 3], [2, 3, 1], [3, 1, 2], [3, 2, 1]] {
         let mut cluster = Cluster::with_topic(3);
         [1, 2, 3].iter().for_each(|&id| cluster.expire(id));
@@ -95,6 +95,7 @@ fn after_all_brokers_were_killed_the_last_leader_is_elected_whichever_returns_fi
         for id in order {
             cluster.restart(id, 2);
         }
+        order.iter().for_each(|&id| cluster.report_end(id, 0, id.into()));
         cluster.assert_partition(Some(3), &[3], &[], &[]);
         assert!(cluster.partition().recovering);
         assert_eq!(cluster.propose(&[3]), Ok(()));
@@ -109,6 +110,7 @@ fn brokers_that_restart_before_they_are_fenced_recover_too() {
     for order in [[1, 2, 3], [3, 2, 1], [2, 3, 1]] {
         let mut cluster = Cluster::with_topic(3);
         order.iter().for_each(|&id| cluster.restart(id, 2));
+        order.iter().for_each(|&id| cluster.report_end(id, 0, 0));
         assert!(cluster.partition().leader.is_some());
     }
 }

@@ -3,8 +3,8 @@
 use actix::Context;
 use kraft_config::balancer::BalancerConfig;
 use kraft_model::metadata::config::BALANCER_MOVES;
-use kraft_model::metadata::{Event, FormatLevel, Notice, Record};
-use tracing::{info, warn};
+use kraft_model::metadata::{Event, Notice, Record};
+use tracing::info;
 
 use super::timers::TimerKey;
 use super::{QuorumActor, Work};
@@ -14,12 +14,6 @@ impl QuorumActor {
         let image = self.controller.latest();
         let BalancerConfig { settings, interval, .. } = BalancerConfig::of(image, &self.config);
         if self.controller.is_active() && (settings.is_on || image.known_brokers().is_some()) {
-            if image.format_level() < FormatLevel::BALANCER {
-                warn!(
-                    "auto.balance.enable needs format level {}: run 'kraft features upgrade'",
-                    FormatLevel::BALANCER
-                );
-            }
             self.run(Work::Controller(Event::Notice(Notice::CheckBalance(settings))), context);
         }
         self.timers.set(context, TimerKey::Balancer, interval, |actor, context| {

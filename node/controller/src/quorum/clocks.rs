@@ -2,8 +2,7 @@
 //! result.
 //!
 //! Both requests are DescribeQuorum. Its id has the kind of request, and the monotonic time at which it was sent. The
-//! response has no voters, and its sender as the only observer. Earlier releases describe the quorum instead, which has a
-//! time only if they lead it.
+//! response has no voters, and its sender as the only observer.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -108,21 +107,14 @@ impl QuorumActor {
     /// The response of `by` to the request with this id.
     pub(super) fn on_time(&mut self, by: NodeId, id: u64, view: &QuorumView) {
         let (own, asked_ms) = (self.clocks.clock.read(), (id % CLUSTER_TIME) as i64);
-        let sender = view.observers.first().filter(|it| it.id == by && view.voters.is_empty());
-        let told =
-            sender.map(|it| Time { ms: it.last_fetch_ms, is_confirmed: it.last_caught_up_ms >= 0 });
+        let Some(sender) = view.observers.first().filter(|it| it.id == by) else { return };
+        let time = Time { ms: sender.last_fetch_ms, is_confirmed: sender.last_caught_up_ms >= 0 };
         if id & WALL_CLOCK != 0 {
-            self.clocks.poll.hear(by, told.map(|time| time.ms), asked_ms, own.steady_ms);
+            self.clocks.poll.hear(by, time.ms, asked_ms, own.steady_ms);
             if !self.clocks.clock.now().is_confirmed {
                 self.count_clocks();
             }
         } else if self.quorum.leader() == Some(by) {
-            let time = told.unwrap_or_else(|| {
-                // A controller of an earlier release has only its own clock, so both must agree.
-                let mut poll = Poll::default();
-                poll.hear(by, view.leader_time_ms(), asked_ms, own.steady_ms);
-                poll.result(own, BTreeSet::new(), false)
-            });
             self.clocks.clock.learn(time, asked_ms);
         }
     }

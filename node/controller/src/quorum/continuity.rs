@@ -8,7 +8,6 @@
 use std::collections::HashMap;
 
 use kraft_base::rarely::Rarely;
-use kraft_model::metadata::FormatLevel;
 use kraft_model::raft::{CommitPoint, FetchOutcome, FetchResponse};
 use kraft_model::{Epoch, NodeId};
 use kraft_peer::{LinkId, Message};
@@ -84,7 +83,7 @@ impl QuorumActor {
 impl QuorumActor {
     /// This committed batch was replayed.
     pub(super) fn advance_commit_point(&mut self, batch: &Records) {
-        if self.level < Some(FormatLevel::COMMIT_POINTS) {
+        if self.level.is_none() {
             return;
         }
         match self.log.note_committed(batch) {

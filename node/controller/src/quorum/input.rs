@@ -71,11 +71,6 @@ pub enum Input {
     },
     /// The node stops: resign, so that the other controllers elect a leader at once.
     Resign,
-    /// A request of this process that the active controller's release cannot read.
-    RefuseForLevel {
-        request: metadata::Request,
-        answer: tokio::sync::oneshot::Sender<metadata::Response>,
-    },
     /// The response to a DescribeQuorum that [asks for the time](super::asks_for_time).
     Time {
         by: NodeId,
@@ -156,10 +151,6 @@ impl Handler<Input> for QuorumActor {
                 drop(answer.send(self.shorten_sessions(&brokers, by, context)))
             }
             Input::Resign => self.run(Work::Quorum(raft::Event::Resign, None), context),
-            Input::RefuseForLevel { request, answer } => {
-                // The receiver may have stopped waiting.
-                let _ = answer.send(self.controller.refuse_for_level(&request));
-            }
         }
     }
 }

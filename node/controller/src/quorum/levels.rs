@@ -3,14 +3,13 @@
 use actix::Context;
 use kraft_model::NodeId;
 use kraft_model::metadata::{Event, FormatLevel, Notice};
-use kraft_storage::explain;
 use tracing::info;
 
 use super::QuorumActor;
 
 impl QuorumActor {
     pub(super) fn note_own_release(&mut self, context: &mut Context<Self>) {
-        let notice = Notice::Linked { node: self.me.id, newest: self.config.newest_level };
+        let notice = Notice::Linked { node: self.me.id, newest: FormatLevel::NEWEST };
         self.note(notice, context);
     }
 
@@ -39,9 +38,9 @@ impl QuorumActor {
 
     /// K8: after a replay, keeps older releases away from this node's directories and links.
     pub(super) fn follow_level(&mut self) {
-        let (level, newest) = (self.committed().format_level(), self.config.newest_level);
-        // Before its first records a cluster has no level.
-        if self.stopped || self.level == Some(level) || self.committed().features.is_empty() {
+        let (level, newest) = (self.committed().format_level(), FormatLevel::NEWEST);
+        // K7: the active controller raises a lower level.
+        if self.stopped || self.level == Some(level) || level < FormatLevel::OLDEST {
             return;
         }
         if level > newest {
@@ -53,13 +52,8 @@ impl QuorumActor {
         if let Err(reason) = self.listener.level(level) {
             return self.fatal(reason);
         }
-        if let Err(error) = self.log.follow_level(level) {
-            return self.fatal(format!("the format level cannot be stored: {}", explain(&error)));
-        }
         info!(%level, %newest, "format level of the cluster");
         self.level = Some(level);
-        if level > FormatLevel::UNRECORDED {
-            self.links.require(level);
-        }
+        self.links.require(level);
     }
 }

@@ -141,7 +141,7 @@ pub struct QuorumActor {
     unpublished: VecDeque<Arc<Image>>,
     /// Bytes replayed since the last snapshot.
     unsnapshotted: u64,
-    /// The format level that was last replayed.
+    /// The format level that was last replayed, if a cluster can run at it.
     level: Option<FormatLevel>,
     links: Links,
     answer_links: AnswerLinks,

@@ -1,7 +1,7 @@
 //! ApiVersions: what is served, and the features of broker and cluster (KIP-35, KIP-511, KIP-584).
 
 use kraft_model::ErrorCode;
-use kraft_model::metadata::Feature;
+use kraft_model::metadata::{Feature, FormatLevel};
 use proto_kafka::messages::api_versions_response::{
     ApiVersion, FinalizedFeatureKey, SupportedFeatureKey,
 };
@@ -30,7 +30,7 @@ impl Api for ApiVersionsRequest {
             .is_bootstrapping
             .set(name.contains("rdkafka") || name.starts_with("confluent-kafka"));
         let cluster = call.cluster();
-        let features = Feature::all(call.config().newest_level);
+        let features = Feature::all(FormatLevel::NEWEST);
         let levels = features.iter().map(|feature| (feature.name, cluster.level_of(feature)));
         // Level 0 means that the feature is off.
         let finalized = levels.filter(|(_, level)| *level > 0).map(|(name, level)| {

@@ -12,9 +12,9 @@ use kraft_base::quorum_view::QuorumView;
 use kraft_base::schemas_topic;
 use kraft_model::access::{Acl, AclFilter};
 use kraft_model::metadata::{
-    AlterUsers, ConfigChange, CreatePartitions, ElectLeaders, Feature, FeatureUpdate, Image,
-    NewTopic, OfClient, ReassignPartition, Refusal, Request, ResourceKind, Response, TopicCreated,
-    TopicDeleted, TopicRef, UserChange,
+    AlterUsers, ConfigChange, CreatePartitions, ElectLeaders, Feature, FeatureUpdate, FormatLevel,
+    Image, NewTopic, OfClient, ReassignPartition, Refusal, Request, ResourceKind, Response,
+    TopicCreated, TopicDeleted, TopicRef, UserChange,
 };
 use kraft_model::quota::QuotaChange;
 use kraft_model::raft::{VoterChange, VoterChangeError};
@@ -306,7 +306,7 @@ impl Call {
                 let update = updates.iter().find(|update| update.name == feature.name);
                 update.is_none_or(|update| update.level == feature.finalized(image, is_dynamic))
             };
-            let features = Feature::all(self.config().newest_level);
+            let features = Feature::all(FormatLevel::NEWEST);
             self.wait_for(|image| features.iter().all(|feature| has(image, feature))).await;
         }
         Ok(())

@@ -13,7 +13,7 @@ use kraft_model::group::{
     FetchedTopic, GroupDescription, GroupKind, Join, JoinError, Joined, Leave, ListedGroup,
     OFFSETS_TOPIC, Request, Response, Sync, Synced, partition_of,
 };
-use kraft_model::metadata::{FormatLevel, Image, Refusal, Topic};
+use kraft_model::metadata::{Image, Refusal, Topic};
 use kraft_model::{ErrorCode, NodeId, TopicPartition};
 
 use super::{Call, CoordinatorKind};
@@ -177,26 +177,11 @@ impl Call {
         expect_answer!(self.ask(&group, request).await, DescribeConsumerGroup)
     }
 
-    /// S2: older brokers would take the records of such a group for something else.
-    pub fn check_share_level(&self) -> Result<(), Refusal> {
-        let (level, needed) =
-            (self.context.backend.image().format_level(), FormatLevel::SHARE_GROUPS);
-        if level >= needed {
-            return Ok(());
-        }
-        let message = format!(
-            "Share groups and streams groups need format level {needed}, and the cluster is at {level}. \
-             Raise it with 'kraft features upgrade'."
-        );
-        Err(Refusal::new(ErrorCode::UnsupportedVersion, message))
-    }
-
     pub async fn share_group(
         &self,
         group: Granted<&str>,
         request: ShareRequest,
     ) -> Result<ShareResponse, Refusal> {
-        self.check_share_level()?;
         if let ShareRequest::Heartbeat(it) = &request {
             check_names(&it.member, it.rack.iter())?;
         }
@@ -217,7 +202,6 @@ impl Call {
         &self,
         heartbeat: Granted<StreamsHeartbeat>,
     ) -> Result<StreamsBeat, Refusal> {
-        self.check_share_level()?;
         let heartbeat = Box::new(heartbeat.into_inner());
         check_names(&heartbeat.common.member, heartbeat.common.rack.iter())?;
         let group = heartbeat.common.group.clone();

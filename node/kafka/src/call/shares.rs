@@ -44,7 +44,6 @@ impl Call {
         added: &[TopicPartition],
         forgotten: &[TopicPartition],
     ) -> Result<Seated, Refusal> {
-        self.check_share_level()?;
         if !(1..=MEMBER_ID).contains(&member.chars().count()) {
             let message = format!("a member id has 1 to {MEMBER_ID} characters");
             return Err(Refusal::new(ErrorCode::InvalidRequest, message));

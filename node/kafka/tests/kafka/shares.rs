@@ -18,18 +18,6 @@ pub fn first_fetch(member: &str) -> ShareFetchRequest {
 }
 
 #[test]
-fn below_their_format_level_share_groups_are_refused() {
-    run(async {
-        let (backend, _, mut client) = one_topic();
-        let response = client.call(&first_fetch("a"), 2).await;
-        assert_eq!(response.error_code, ErrorCode::UnsupportedVersion.code());
-        assert!(response.error_message.is_some_and(|it| it.contains("kraft features upgrade")));
-        backend.allow_share_groups();
-        assert_eq!(client.call(&first_fetch("a"), 2).await.error_code, 0);
-    });
-}
-
-#[test]
 fn a_member_above_its_quota_acquires_nothing() {
     run(async {
         let (backend, ..) = one_topic();

@@ -129,7 +129,7 @@ fn hello() -> Hello {
         controller: false,
         broker: true,
         incarnation: Incarnation(9),
-        versions: (1, 3),
+        versions: (10, 10),
         endpoint: ("127.0.0.1".to_owned(), 1),
         probe: false,
         ticket: 0,
@@ -143,45 +143,6 @@ fn handshake_with(hello: &impl serde::Serialize) -> Vec<u8> {
     let hello = cbor::encode(&(&none, hello)).expect("plain types");
     let ready = cbor::encode(&(&none, ())).expect("plain types");
     [&PREFACE[..], &frame(1, &hello, b""), &frame(3, &ready, b"")].concat()
-}
-
-#[tokio::test]
-async fn the_two_releases_without_levels_are_told_apart_by_their_fields() {
-    #[derive(serde::Serialize)]
-    struct First {
-        cluster: ClusterId,
-        node: NodeId,
-        directory: DirectoryId,
-        controller: bool,
-        broker: bool,
-        incarnation: Incarnation,
-        versions: (u8, u8),
-        endpoint: (String, u16),
-        probe: bool,
-    }
-    let second = Hello { versions: (1, 1), ..hello() };
-    let Hello { cluster, node, directory, controller, broker, incarnation, versions, .. } = second;
-    let (endpoint, probe) = (second.endpoint.clone(), false);
-    let first = First {
-        cluster,
-        node,
-        directory,
-        controller,
-        broker,
-        incarnation,
-        versions,
-        endpoint,
-        probe,
-    };
-    for (bytes, level) in
-        [(handshake_with(&first), 1), (handshake_with(&second), 2), (whole_handshake(), 3)]
-    {
-        let mut home = start(1, anybody(), quick()).await;
-        let mut stream = TcpStream::connect(home.endpoint()).await.expect("it listens");
-        stream.write_all(&bytes).await.expect("it reads");
-        home.up().await;
-        assert_eq!(home.links.newest_of(node).map(|it| it.0), Some(level));
-    }
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! Links at a listener with SASL, while the cluster's level and permissions change (A50).
+//! Links at a listener with SASL, while the cluster's permissions change (A50).
 
 use std::path::Path;
 use std::time::Duration;
@@ -31,20 +31,20 @@ fn config(user: &str, password: &str) -> NodeConfig {
     NodeConfig::on_loopback(NodeId(1), Path::new("/data"), &settings).expect("it is valid")
 }
 
-fn image(level: FormatLevel) -> Image {
+fn image() -> Image {
     let mut image = Image::default();
-    image.features.insert(FORMAT_FEATURE.to_owned(), level.0);
+    image.features.insert(FORMAT_FEATURE.to_owned(), FormatLevel::NEWEST.0);
     image
 }
 
 /// A node whose listener has SASL.
-async fn guarded(id: i32, level: FormatLevel) -> Node {
+async fn guarded(id: i32) -> Node {
     let (node, config) = (start(id, anybody(), Timing::default()).await, config("node", "lily"));
     let (listener, failures) =
         (&config.peer_listeners[LISTENER], FailedLogins::new(Duration::ZERO));
     let guard = Guard::new(&config, listener, None, failures, Audit::default());
     *node.answering.lock().expect("held") = node.links.behind(guard);
-    node.links.follow(&image(level), true);
+    node.links.follow(&image(), true);
     node
 }
 
@@ -52,27 +52,23 @@ async fn guarded(id: i32, level: FormatLevel) -> Node {
 async fn dialler(other: &Node, user: &str, password: &str) -> Node {
     let node = start(2, anybody(), Timing::default()).await;
     let pass = Pass::of_node(&config(user, password).peer_listeners[LISTENER]).expect("a login");
-    node.links.log_in_with(Passes { to_brokers: Some(pass), to_controllers: None }, None);
+    node.links.log_in_with(Passes { to_brokers: Some(pass), to_controllers: None });
     other.knows(&node);
     node.dial(other);
     node
 }
 
 #[tokio::test]
-async fn a_link_without_a_login_ends_with_the_raise_of_the_level() {
-    let old = guarded(1, FormatLevel::MIRRORS).await;
-    let mut node = dialler(&old, "node", "wrong").await;
-    node.up().await;
-    old.links.follow(&image(FormatLevel::PEER_LOGINS), true);
-    node.down().await;
+async fn a_node_with_a_wrong_login_gets_no_link() {
+    let guarded = guarded(1).await;
+    let mut node = dialler(&guarded, "node", "wrong").await;
     let reason = node.refusal().await;
     assert!(reason.contains("refuses the login"), "{reason}");
 }
 
 #[tokio::test]
 async fn a_link_ends_when_its_user_loses_cluster_action() {
-    let (guarded, mut allowed) =
-        (guarded(1, FormatLevel::PEER_LOGINS).await, image(FormatLevel::PEER_LOGINS));
+    let (guarded, mut allowed) = (guarded(1).await, image());
     let (principal, operation) = (Principal::user("ann"), Operation::ClusterAction);
     allowed.acls.insert(Acl {
         on: Pattern {
@@ -85,7 +81,7 @@ async fn a_link_ends_when_its_user_loses_cluster_action() {
     guarded.links.follow(&allowed, true);
     let mut node = dialler(&guarded, "ann", "tulip").await;
     node.up().await;
-    guarded.links.follow(&image(FormatLevel::PEER_LOGINS), true);
+    guarded.links.follow(&image(), true);
     node.down().await;
     let reason = node.refusal().await;
     assert!(reason.contains("ClusterAction") && reason.contains("User:ann"), "{reason}");
@@ -93,7 +89,7 @@ async fn a_link_ends_when_its_user_loses_cluster_action() {
 
 #[tokio::test]
 async fn a_controller_without_a_login_proves_a_broker_and_finds_its_earlier_process_gone() {
-    let broker = guarded(1, FormatLevel::PEER_LOGINS).await;
+    let broker = guarded(1).await;
     let mut controller = start(2, anybody(), Timing::default()).await;
     controller.knows(&broker);
     broker.dial(&controller);

@@ -130,11 +130,7 @@ impl Cluster {
     fn may_damage(&self) -> bool {
         // Otherwise the other replicas could lose their unflushed copies before the repair.
         let keeps_copies = self.shape.flushes || !LOSSY.iter().any(|it| self.faults.has(*it));
-        self.shape.has_bad_disk
-            && keeps_copies
-            && self.judge.is_whole()
-            && !self.expects_loss()
-            && self.judge.format_level() >= kraft_model::metadata::FormatLevel::REPAIRS
+        self.shape.has_bad_disk && keeps_copies && self.judge.is_whole() && !self.expects_loss()
     }
 
     /// All brokers stop, the bad one last. Its logs become an older copy, or one of them is lost, and it starts first.

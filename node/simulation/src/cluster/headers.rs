@@ -11,7 +11,6 @@ use kraft_client::{
     Client, ClientError, Consumer, ConsumerConfig, ElectionType, NewTopic, PartitionName, Start,
 };
 use kraft_model::NodeId;
-use kraft_model::metadata::FormatLevel;
 use kraft_records::HEADER;
 
 use super::{CLIENTS, Cluster, Failure};
@@ -41,7 +40,7 @@ const TIMESTAMP_35_YEARS: usize = 37 * 8;
 
 impl Cluster {
     pub(super) fn try_changed_headers(&mut self, seed: u64) -> Result<(), Failure> {
-        if self.judge.format_level() < FormatLevel::REPAIRS || !self.wait_for_replicas(PATIENCE)? {
+        if !self.wait_for_replicas(PATIENCE)? {
             return Ok(());
         }
         let (bad, brokers) = (self.bad_broker(), self.shape.brokers.clone());
@@ -63,7 +62,7 @@ impl Cluster {
         self.wait_for_replicas(PATIENCE)?;
         self.nodes[bad].stop(Duration::MAX);
         self.wait_until("a broker stops", PATIENCE, |it| {
-            it.nodes[bad].running_release().map(|_| format!("node {node} runs"))
+            it.nodes[bad].is_running().then(|| format!("node {node} runs"))
         })?;
         self.change_bits(&stopped);
         // D3: after a restart the intact leader gives way to a log that seems longer.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use kraft_model::coordinator::Fold;
 use kraft_model::invariant::{metadata as invariant, replica as data};
 use kraft_model::metadata::partition::Policy;
-use kraft_model::metadata::{FormatLevel, Image, IsrProposal, Partition, Record, ResourceKind};
+use kraft_model::metadata::{Image, IsrProposal, Partition, Record, ResourceKind};
 use kraft_model::{BrokerEpoch, NodeId, Offset, TopicId, TopicPartition};
 
 use super::verdict::{Verdict, Violation, ensure};
@@ -105,7 +105,7 @@ impl Metadata {
                 let is_active =
                     |node: &NodeId| self.image.broker(*node).is_some_and(|it| it.is_active());
                 let is_safe = before.is_some_and(|it| it.replicas.iter().all(is_active));
-                if !is_safe || self.image.format_level() < FormatLevel::REPAIRS {
+                if !is_safe {
                     self.unclean.insert(change.id);
                 }
             }

@@ -27,10 +27,10 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kraft_model::metadata::{FormatLevel, Image, Partition};
+use kraft_model::metadata::{Image, Partition};
 use kraft_model::proof::{Findings, REFINES, check_shipped_steps};
 use kraft_model::{BrokerEpoch, Epoch, NodeId, Offset, ReplicaKey, raft};
-use kraft_node::peer::Links;
+use kraft_peer::Links;
 
 use changes::{Since, VoterSets};
 use data::Data;
@@ -79,8 +79,6 @@ struct State {
     memory: BTreeMap<NodeId, Box<dyn Fn() -> usize>>,
     broken: Option<Violation>,
     unproved: Option<String>,
-    /// The highest level of a committed record.
-    used_level: Option<FormatLevel>,
     steps: u64,
     moments: Vec<Moment>,
     links: BTreeMap<NodeId, Links>,
@@ -185,16 +183,6 @@ impl Judge {
         image.topic_named(topic)?.partitions.get(&partition).copied()
     }
 
-    /// The committed format level.
-    pub(crate) fn format_level(&self) -> FormatLevel {
-        self.state.borrow().metadata.image.format_level()
-    }
-
-    /// The highest level of a committed record.
-    pub(crate) fn used_level(&self) -> FormatLevel {
-        self.state.borrow().used_level.unwrap_or(FormatLevel::TOPICS)
-    }
-
     /// The end of the longest log of a topic.
     pub(crate) fn longest_log(&self, topic: &str) -> Option<Offset> {
         let state = self.state.borrow();
@@ -242,11 +230,6 @@ impl Judge {
         self.state.borrow().metadata.image.partitions().all(|(_, it)| {
             !it.elr.contains(&node) || it.elr.contains(&other) || !it.replicas.contains(&other)
         })
-    }
-
-    /// Whether the records with which a cluster begins are committed.
-    pub(crate) fn is_founded(&self) -> bool {
-        !self.state.borrow().metadata.image.features.is_empty()
     }
 
     /// Whether the committed metadata has the topic.

@@ -65,7 +65,6 @@ impl Witness for Judge {
                     state.moments.push(Moment::Registered(registered));
                 }
             }
-            state.used_level = state.used_level.max(records.iter().map(Record::level).max());
             state.durable.changed(&state.metadata, records);
             Ok(())
         });

@@ -5,7 +5,6 @@ mod compacted_topic;
 pub(crate) mod consumer;
 mod crowded_topic;
 mod disconnects;
-mod features;
 mod fixture;
 mod flood;
 mod generated;
@@ -224,9 +223,6 @@ pub(crate) async fn run(brokers: Vec<SocketAddr>, shape: Shape, setup: Setup, sh
         for name in ["quorum", "other quorum"] {
             start(&shared, voters::run(client(name), permanent.clone(), Rc::clone(&shared)));
         }
-    }
-    if shape.is_upgraded {
-        start(&shared, features::run(client("upgrader"), Rc::clone(&shared)));
     }
     if is_chosen("fixture") {
         start(&shared, fixture::run(client("loader"), Rc::clone(&shared)));

@@ -37,7 +37,6 @@ impl Queue {
         for queue in (0..MEMBERS).map(|_| queue.clone()) {
             actix_rt::spawn(async move {
                 loop {
-                    // Also until the format level is raised.
                     if let Err(error) = queue.live().await {
                         tracing::info!(%error, "a member of the share group ends");
                     }

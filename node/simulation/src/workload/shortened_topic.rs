@@ -5,7 +5,6 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use kraft_client::{Client, NewTopic};
-use kraft_model::metadata::FormatLevel;
 use proto_kafka::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use proto_kafka::messages::{DeleteRecordsRequest, TopicName};
 use proto_kafka::protocol::StrBytes;
@@ -46,7 +45,6 @@ pub(super) async fn run(client: Client, shared: Workload) {
 /// Deletes all records except the last few. Returns whether a follower is away.
 async fn shorten(client: &Client, shared: &Workload, confirmed: &mut i64) -> Option<bool> {
     let judge = Rc::clone(&shared.borrow().judge);
-    let is_promised = judge.format_level() >= FormatLevel::REPAIRS;
     let start = *client.earliest_offsets(TOPIC, &[0]).await.ok()?.get(&0)?;
     if start < *confirmed && !judge.has_recovered(TOPIC) {
         shared
@@ -66,7 +64,7 @@ async fn shorten(client: &Client, shared: &Workload, confirmed: &mut i64) -> Opt
     let connection = client.broker(found.leader?).await.ok()?;
     let response = connection.call(&request, Duration::from_secs(1)).await.ok()?;
     let result = response.topics.first()?.partitions.first()?;
-    if result.error_code == 0 && is_promised {
+    if result.error_code == 0 {
         *confirmed = result.low_watermark;
     }
     Some(found.isr.len() < found.replicas.len())

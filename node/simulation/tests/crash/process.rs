@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use kraft_model::log::Log;
-use kraft_model::metadata::FormatLevel;
 use kraft_model::{
     BrokerEpoch, ClusterId, DirectoryId, NodeId, Offset, ReplicaKey, TopicPartition,
 };
@@ -54,7 +53,6 @@ pub fn run_background() {
 
 pub struct Process {
     identity: Identity,
-    may_repair: bool,
     pub manager: LogManager,
     pub logs: BTreeMap<TopicPartition, FoundLog>,
     /// Whether the registration reports damage.
@@ -83,15 +81,10 @@ impl Process {
         identity.data().iter().try_for_each(LogDirectory::begin)?;
         let directories = identity.data().iter().map(DirectoryState::from).collect();
         let manager = LogManager::new(directories, OPEN_FILES, later)?;
-        let may_repair = kraft_storage::read_level(Path::new(HOME), FormatLevel::NEWEST)?
-            >= FormatLevel::REPAIRS;
-        if may_repair {
-            manager.allow_repairs();
-        }
         let opened = manager.open_all(config, 1)?;
         let logs = opened.logs.into_iter().collect();
         let (is_damaged, has_damage) = (opened.is_damaged, opened.has_damage);
-        Ok(Process { identity, may_repair, manager, logs, is_damaged, has_damage })
+        Ok(Process { identity, manager, logs, is_damaged, has_damage })
     }
 
     /// The controller has the registration.
@@ -107,10 +100,7 @@ impl Process {
 
     pub fn create(&mut self, topic: &str, id: TopicPartition) -> Result<(), Failure> {
         let log = self.manager.create(&topic.into(), id, Offset::ZERO, CONFIG)?;
-        let mut found = log.ok_or("a later topic has this name")?;
-        if self.may_repair {
-            found.log.allow_repairs();
-        }
+        let found = log.ok_or("a later topic has this name")?;
         self.logs.insert(id, found);
         Ok(())
     }

@@ -1,13 +1,12 @@
-//! Crashes at the format level with resume points and the journal of checkpoints.
+//! Crashes with resume points and the journal of checkpoints.
 
 use std::path::Path;
 
 use kraft_model::log::Log;
-use kraft_model::metadata::FormatLevel;
 use kraft_model::{BrokerEpoch, Offset, TopicPartition};
 use kraft_records::Records;
 use kraft_simulation::disk::{Disk, Missing, State};
-use kraft_storage::{fs, raise_level, read_high_watermarks};
+use kraft_storage::{fs, read_high_watermarks};
 
 use crate::Failure;
 use crate::explore::{Crash, Judged, explore, samples};
@@ -17,7 +16,7 @@ use crate::witness::{T, Witness};
 
 #[test]
 fn no_crash_around_a_resume_point_breaks_a_promise() {
-    let mut witness = Witness::running_at(FormatLevel::REPAIRS, Missing::Nothing);
+    let mut witness = Witness::running(Missing::Nothing);
     let grow = |witness: &mut Witness, epoch, committed: i64| {
         (0..3).for_each(|_| witness.append(T, epoch, 140));
         witness.commit(T, committed);
@@ -61,7 +60,6 @@ impl Judged for Checkpointed {
 fn no_crash_loses_a_checkpoint_in_the_journal() {
     let disk = Disk::insert(State::new());
     first_start().unwrap();
-    raise_level(Path::new(HOME), FormatLevel::REPAIRS).unwrap();
     let mut process = Process::start().unwrap();
     process.register(BrokerEpoch(5)).unwrap();
     (0..256).for_each(|partition| process.create("t", TopicPartition { partition, ..T }).unwrap());

@@ -6,7 +6,6 @@ use std::path::PathBuf;
 
 use kraft_model::cleaner::CleaningPolicy;
 use kraft_model::log::Log;
-use kraft_model::metadata::FormatLevel;
 use kraft_model::replica::DataLog;
 use kraft_model::{BrokerEpoch, Offset, TopicId, TopicPartition};
 use kraft_records::{BatchBuilder, Codec, Identity, Records};
@@ -66,14 +65,9 @@ impl Witness {
 
     /// A broker that has just registered for the first time.
     pub fn running(missing: Missing) -> Witness {
-        Witness::running_at(FormatLevel::TOPICS, missing)
-    }
-
-    pub fn running_at(level: FormatLevel, missing: Missing) -> Witness {
         let epoch = BrokerEpoch(5);
         let disk = Disk::insert(State::new());
         first_start().unwrap();
-        kraft_storage::raise_level(HOME.as_ref(), level).unwrap();
         Process::start().unwrap().register(epoch).unwrap();
         let first = Promises { is_formatted: true, epoch: Some(epoch), ..Promises::default() };
         let history = History::new(disk.state(), first, missing);

@@ -75,7 +75,7 @@ pub struct CleanJob {
     /// The segments with abort markers.
     pub(super) with_aborted: Vec<(Offset, Checksum)>,
     /// C15: the number for the compaction markers of new segments.
-    pub(super) compaction_marker: Option<u64>,
+    pub(super) compaction_marker: u64,
 }
 
 /// The result of reading the dirty part of the log.
@@ -191,7 +191,7 @@ impl CleanJob {
         if !is_changed {
             return Ok(None);
         }
-        let (segment, aborted) = output.finish(modified, self.compaction_marker)?;
+        let (segment, aborted) = output.finish(modified, Some(self.compaction_marker))?;
         let swap = staging.complete(&self.lease, last.end)?;
         Ok(Some(Group { swap, segment, aborted }))
     }

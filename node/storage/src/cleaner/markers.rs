@@ -13,10 +13,10 @@ use crate::segment::compaction_marker::CompactionMarker;
 use crate::segment::hole::Hole;
 
 impl SegmentedLog {
-    /// The number for the compaction markers of a job, if the format level has them.
-    pub(crate) fn next_compaction_marker(&self) -> Option<u64> {
+    /// The number for the compaction markers of a job.
+    pub(crate) fn next_compaction_marker(&self) -> u64 {
         let highest = self.compaction_markers.iter().map(|marker| marker.number).max();
-        self.may_note_cleanings.then(|| highest.unwrap_or(0) + 1)
+        highest.unwrap_or(0) + 1
     }
 
     pub(crate) fn compaction_marker_of(&self, base: Offset) -> Option<CompactionMarker> {
@@ -57,9 +57,6 @@ impl SegmentedLog {
     /// Precedes a new segment and a higher purge point, with which a start would take the earlier segments for current.
     /// Someone may have removed the directory, or put an older copy in its place. Then it gets its compaction markers back.
     pub(crate) fn reclaim_directory(&self) -> io::Result<()> {
-        if !self.may_repair {
-            return Ok(());
-        }
         let newest = self.compaction_markers.iter().max_by_key(|marker| marker.number);
         self.home.place.within(|dir| {
             if fs::exists(newest.map_or(dir.to_owned(), |marker| dir.join(marker.name())))? {

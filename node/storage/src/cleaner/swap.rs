@@ -62,13 +62,11 @@ impl SegmentedLog {
         if is_busy || self.has_holes() || self.failure().is_some() {
             return None;
         }
-        if self.may_note_cleanings {
-            // C14: nothing is purged before the point is noted.
-            let CleaningOrder { policy, everywhere, now_ms, .. } = order;
-            let removable = policy.removable_tombstones(&self.clean_points, everywhere, now_ms);
-            self.set_purge_point(self.purge_point.max(PurgePoint(removable)));
-            order.everywhere = everywhere.min(self.purge_point.0);
-        }
+        // C14: nothing is purged before the point is noted.
+        let CleaningOrder { policy, everywhere, now_ms, .. } = order;
+        let removable = policy.removable_tombstones(&self.clean_points, everywhere, now_ms);
+        self.set_purge_point(self.purge_point.max(PurgePoint(removable)));
+        order.everywhere = everywhere.min(self.purge_point.0);
         let lease = Lease::default();
         self.cleaning = Some(lease.grant(end));
         let pace = Pace {

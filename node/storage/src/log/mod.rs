@@ -130,14 +130,12 @@ pub struct SegmentedLog {
     /// How far the log is compacted, and the cleaning that is under way.
     pub(super) clean_points: CleanPoints,
     pub(super) cleaning: Option<Grant>,
-    /// C14, C15: whether the format level has the files of these two, and checksums in the names of notes.
-    pub(super) may_note_cleanings: bool,
     pub(super) purge_point: PurgePoint,
     pub(super) compaction_markers: Vec<CompactionMarker>,
     /// The segments with abort markers, by their first offsets.
     pub(super) with_aborted: BTreeMap<Offset, AbortedIndex>,
     pub(super) has_aborted_checksums: bool,
-    /// Whether the directory's format level has the files of holes and of the log's start.
+    /// Whether it is a partition's log, which keeps the records behind damage (D9), and notes its start. The metadata log does neither.
     pub(super) may_repair: bool,
     pub(super) noted_start: Option<Offset>,
     /// Damaged records that are still in their segments, and the holes with a file and a gap.
@@ -182,7 +180,6 @@ impl SegmentedLog {
             flush_limits: FlushLimits::default(),
             clean_points: CleanPoints::default(),
             cleaning: None,
-            may_note_cleanings: false,
             purge_point: PurgePoint::default(),
             compaction_markers: Vec::new(),
             with_aborted: BTreeMap::new(),

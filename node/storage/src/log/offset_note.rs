@@ -1,6 +1,7 @@
 //! Empty files whose names are offsets. A rename changes one at once, and needs no space.
 //!
-//! From format level 9 on, a checksum follows the offset: `<offset>.<crc32c>.start`. A wrong start would delete records everywhere.
+//! A checksum follows the offset: `<offset>.<crc32c>.start`. A wrong start would delete records everywhere. Names without one are
+//! read, too.
 //!
 //! | name | offset |
 //! |---|---|
@@ -52,13 +53,9 @@ impl OffsetNote {
     }
 
     /// Renames or creates the file. Without a new offset it is deleted.
-    fn change(
-        self,
-        dir: &Path,
-        old: Option<Offset>,
-        new: Option<(Offset, bool)>,
-    ) -> io::Result<()> {
+    fn change(self, dir: &Path, old: Option<Offset>, new: Option<Offset>) -> io::Result<()> {
         let path = |(offset, has_checksum)| dir.join(self.name(offset, has_checksum));
+        let new = new.map(|offset| (offset, true));
         for old in old.into_iter().flat_map(|old| [(old, true), (old, false)]) {
             let moved = match new {
                 Some(new) => fs::rename(path(old), path(new)),
@@ -105,9 +102,8 @@ impl SegmentedLog {
 
     fn change_note(&mut self, note: OffsetNote, old: Option<Offset>, new: Option<Offset>) -> bool {
         self.names_changed |= old != new;
-        let named = new.map(|offset| (offset, self.may_note_cleanings));
         let reclaimed = if new > old { self.reclaim_directory() } else { Ok(()) };
-        match reclaimed.and_then(|()| self.home.place.within(|dir| note.change(dir, old, named))) {
+        match reclaimed.and_then(|()| self.home.place.within(|dir| note.change(dir, old, new))) {
             Ok(()) => return true,
             Err(error) if crate::is_disk_full(&error) && new.is_some() => {}
             Err(source) => {

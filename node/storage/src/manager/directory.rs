@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use kraft_model::Offset;
@@ -30,8 +30,8 @@ pub(super) struct Directory {
     /// The number of partitions in this directory. New partitions go to the directory with the
     /// fewest.
     pub count: AtomicUsize,
-    /// The format level has `.kraft_checkpoint`, and holes in logs.
-    pub may_repair: AtomicBool,
+    /// Each log has noted its start in a file of its own. The releases without `.kraft_checkpoint` did not.
+    pub has_start_notes: bool,
     /// A write has failed. Nothing in the directory is changed any more.
     pub is_offline: AtomicBool,
     offsets: Mutex<Offsets>,
@@ -64,7 +64,7 @@ impl Directory {
             was_clean: was_clean && !offsets.is_lost,
             is_intact: is_intact && !offsets.is_lost,
             count: AtomicUsize::new(0),
-            may_repair: AtomicBool::new(false),
+            has_start_notes: offsets.has_own_file,
             is_offline: AtomicBool::new(false),
             offsets: Mutex::new(offsets),
             names: Mutex::default(),
@@ -173,13 +173,13 @@ impl Directory {
         let mut journal = lock(&self.writing);
         *journal = None;
         let marks = self.offsets().begin_write();
-        let write = || marks.write(&self.path, self.may_repair.load(Ordering::Acquire));
+        let write = || marks.write(&self.path);
         // Deleted logs and segments free their space only after this.
         let written = match write() {
             Err(error) if error.is_full() && drop_ballast(&self.path) => write(),
             written => written,
         };
-        *journal = written.map_err(|source| self.failed(source))?;
+        *journal = Some(written.map_err(|source| self.failed(source))?);
         self.offsets().written();
         Ok(())
     }

@@ -85,21 +85,12 @@ impl LogManager {
         })
     }
 
-    /// The cluster's format level has the files that repairs need. Call this before the logs are opened, or as soon as
-    /// the level is raised.
-    pub fn allow_repairs(&self) {
-        self.directories
-            .iter()
-            .for_each(|directory| directory.may_repair.store(true, Ordering::Release));
-    }
-
     /// D4: gives up a directory that has failed, and returns whether this is news. `None` if the broker cannot go on
     /// without it: it is the last one, or the controller could not be told.
     pub fn take_offline(&self, path: &Path) -> Option<bool> {
         let _alone = self.losses();
         let failed = self.directories.iter().find(|directory| *directory.path == *path)?;
         let may_go_on = self.is_registered.load(Ordering::Acquire)
-            && failed.may_repair.load(Ordering::Acquire)
             && self.online().any(|other| !Arc::ptr_eq(other, failed));
         may_go_on.then(|| !failed.is_offline.swap(true, Ordering::AcqRel))
     }

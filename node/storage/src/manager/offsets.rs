@@ -46,6 +46,8 @@ pub(super) struct Offsets {
     being_forgotten: BTreeSet<Key>,
     /// A checkpoint could not be read, or is missing.
     pub is_lost: bool,
+    /// The directory had `.kraft_checkpoint` when it was opened.
+    pub has_own_file: bool,
     /// One of the files is damaged, and the others have its content.
     is_damaged: bool,
     /// The entries that have changed since the last write.
@@ -66,24 +68,16 @@ pub(super) struct Checkpoints {
 
 impl Checkpoints {
     /// Log starts are written first, because deleted records need not be on disk. Returns the journal that may follow.
-    pub(super) fn write(
-        &self,
-        directory: &Path,
-        with_checksum: bool,
-    ) -> Result<Option<Journal>, StorageError> {
-        let mut next = None;
-        if with_checksum {
-            let (path, text) =
-                (directory.join(checked_offsets::NAME), checked_offsets::text(&self.checked));
-            durable::replace_file(&path, text.as_bytes()).context("write", &path)?;
-            next = Some(Journal::after(text.as_bytes()));
-        }
+    pub(super) fn write(&self, directory: &Path) -> Result<Journal, StorageError> {
+        let (path, text) =
+            (directory.join(checked_offsets::NAME), checked_offsets::text(&self.checked));
+        durable::replace_file(&path, text.as_bytes()).context("write", &path)?;
         Checkpoint::LogStart.write(directory, &self.log_starts)?;
         Checkpoint::HighWatermark.write(directory, &self.high_watermarks)?;
         // The last write syncs the directory.
         journal::remove(directory)?;
         Checkpoint::RecoveryPoint.write(directory, &self.recovery_points)?;
-        Ok(next)
+        Ok(Journal::after(text.as_bytes()))
     }
 
     /// Returns the previous entry.
@@ -112,7 +106,8 @@ impl Offsets {
         let content = durable::read_if_there(&path);
         let content = content.map_err(|source| io_error("read", directory, &path, source))?;
         let mut checked = content.as_ref().and_then(|content| checked_offsets::parse(content));
-        let is_damaged = content.is_some() && checked.is_none();
+        let has_own_file = content.is_some();
+        let is_damaged = has_own_file && checked.is_none();
         if is_damaged {
             tracing::warn!(path = %path.display(), "a checkpoint is damaged; Kafka's checkpoints are used");
         }
@@ -151,7 +146,13 @@ impl Offsets {
         let failed = |source| OpenError::Log { directory: directory.to_owned(), path, source };
         checkpoints.add(changes.map_err(Box::new).map_err(failed)?, checked.as_mut());
         let Some(checked) = checked else {
-            return Ok(Offsets { checkpoints, is_lost, is_damaged, ..Offsets::default() });
+            return Ok(Offsets {
+                checkpoints,
+                is_lost,
+                has_own_file,
+                is_damaged,
+                ..Offsets::default()
+            });
         };
         let all = |offset: fn(&Entry) -> Offset| -> PartitionOffsets {
             checked.iter().map(|(key, entry)| (key.clone(), offset(entry))).collect_by_insert()
@@ -172,7 +173,7 @@ impl Offsets {
                 checkpoints.high_watermarks.get(key).map_or(*offset, |stored| *stored.min(offset));
         }
         let checkpoints = Checkpoints { high_watermarks, recovery_points, log_starts, checked };
-        Ok(Offsets { checkpoints, is_damaged, ..Offsets::default() })
+        Ok(Offsets { checkpoints, has_own_file, is_damaged, ..Offsets::default() })
     }
 
     /// The topic of each log, as far as it is known.

@@ -210,13 +210,12 @@ impl LogManager {
         config: LogConfig,
         state: OpenState,
     ) -> Result<(PartitionLog, Recovery, Vec<EndedTransaction>, Producers), StorageError> {
-        let mut log = SegmentedLog::empty(
+        let log = SegmentedLog::empty(
             &partition_dir.path,
             config,
             Arc::clone(&self.files),
             state.log_start,
         );
-        log.may_repair = directory.may_repair.load(Ordering::Acquire);
         let checked =
             directory.offsets().checked(&partition_dir.key()).filter(|_| directory.is_intact);
         let topic = partition_dir.id.topic;
@@ -289,8 +288,7 @@ fn state_of(directory: &Directory, partition_dir: &PartitionDir, gone: &[Gone]) 
     let elsewhere = || gone.iter().find_map(|gone| gone.get(&key).copied());
     let found = directory.offsets().of(&key).or_else(elsewhere).unwrap_or_default();
     // A log that is younger than the checkpoints begins at 0, unless its own files say otherwise.
-    let is_start_known =
-        found.is_start_known || directory.is_intact && directory.may_repair.load(Ordering::Acquire);
+    let is_start_known = found.is_start_known || directory.is_intact && directory.has_start_notes;
     OpenState { clean: directory.was_clean, intact: directory.is_intact, is_start_known, ..found }
 }
 

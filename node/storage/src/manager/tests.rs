@@ -69,7 +69,6 @@ fn with_repairs(home: &Path, was_clean: bool) -> (LogManager, Opened) {
     }
     let directory = DirectoryState { path: home.to_owned(), was_clean, is_intact: true };
     let disks = LogManager::new(vec![directory], 64, background).expect("the directory is usable");
-    disks.allow_repairs();
     let opened = disks.open_all(LogConfig::default(), 1).expect("it opens");
     disks.losses_are_known().expect("the checkpoints are written");
     (disks, opened)
@@ -290,7 +289,6 @@ fn a_partition_that_returns_gets_no_second_log_while_its_directory_is_offline() 
     let homes = [(); 2].map(|()| tempfile::tempdir().expect("a temporary directory"));
     homes.iter().for_each(|home| write_empty_checkpoints(home.path()).expect("it is formatted"));
     let (disks, _) = losses::on_both(&homes);
-    disks.allow_repairs();
     disks.losses_are_known().expect("the checkpoints are written");
     let log = create(&disks, 1);
     assert_eq!(disks.take_offline(&log.directory), Some(true));

@@ -4,7 +4,6 @@
 
 use std::path::{Path, PathBuf};
 
-use kraft_model::metadata::FormatLevel;
 use kraft_model::raft::{AtCommitPoint, CommitPoint, RaftLog};
 use kraft_model::{Epoch, Offset};
 use kraft_records::Records;
@@ -14,7 +13,6 @@ use super::sector_file::{self, SectorFile};
 use crate::error::{Context, StorageError};
 use crate::fs;
 use crate::state_files::checksummed;
-use crate::state_files::level;
 
 pub(super) const NAME: &str = "commit-point";
 
@@ -67,10 +65,6 @@ pub fn read_commit_point(dir: &Path) -> Result<Option<CommitPoint>, StorageError
     Ok(parse(&SectorFile::read(&dir.join(NAME))?))
 }
 
-fn has_commit_points(dir: &Path) -> bool {
-    level::of_log_in(dir).is_some_and(|level| level >= FormatLevel::COMMIT_POINTS)
-}
-
 fn text(CommitPoint { base, epoch, checksum }: CommitPoint) -> String {
     checksummed::seal(format!("{:020} {:010} {checksum:010}\n", base.0, epoch.0))
 }
@@ -98,8 +92,7 @@ impl MetadataLog {
     pub fn commit_point(&self) -> Option<CommitPoint> {
         self.commit_point.stored.or_else(|| {
             let has_first_batch = self.log.start() == Offset::ZERO && self.log.end() > Offset::ZERO;
-            let has_had_point = has_commit_points(&self.log.dir());
-            let first = (has_first_batch && has_had_point).then(|| self.read(Offset::ZERO))?;
+            let first = has_first_batch.then(|| self.read(Offset::ZERO))?;
             let is_committed = first.batches().any(|(_, batch)| !batch.is_control());
             point_at(&first, Offset::ZERO).filter(|_| is_committed)
         })

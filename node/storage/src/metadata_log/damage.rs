@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use kraft_model::Offset;
 
-use super::offset_text::OffsetText;
+use super::offset_text;
 use crate::error::{Context, StorageError};
 use crate::fs;
 use crate::read::scan::former_end;
@@ -25,7 +25,7 @@ pub(super) fn remembered_damage(
     let path = damage_path(dir);
     let mut former = recovery.damage.as_ref().map(|damage| damage.former_end);
     if let Some(bytes) = durable::read_if_there(&path).context("read", &path)? {
-        let stored = OffsetText::read(&bytes).ok_or_else(|| StorageError::Checkpoint {
+        let stored = offset_text::read(&bytes).ok_or_else(|| StorageError::Checkpoint {
             path: path.clone(),
             reason: "it does not contain an offset".to_owned(),
         })?;
@@ -46,7 +46,7 @@ pub(super) fn remembered_damage(
 
 /// Records that the log is damaged, and has reached `end` before.
 pub(super) fn remember(dir: &Path, end: Offset) -> Result<(), StorageError> {
-    let (path, text) = (damage_path(dir), OffsetText::for_log_in(dir).write(end));
+    let (path, text) = (damage_path(dir), offset_text::write(end));
     durable::replace_file(&path, text.as_bytes()).context("write", &path)
 }
 

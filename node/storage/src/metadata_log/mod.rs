@@ -19,7 +19,6 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use bytes::BytesMut;
-use kraft_model::metadata::FormatLevel;
 use kraft_model::raft::SnapshotId;
 use kraft_model::{Offset, ReplicaKey};
 
@@ -40,7 +39,6 @@ pub use commit_point::read_commit_point;
 pub use damage::ForgetDamage;
 pub(super) use damage::damage_path;
 use damage::remembered_damage;
-use offset_text::OffsetText;
 use recovery_point::RecoveryPoint;
 
 /// The directory's name in `metadata.log.dir`.
@@ -140,16 +138,6 @@ impl MetadataLog {
         let recovery =
             MetadataRecovery { log: recovery, damaged, damaged_snapshots, damaged_files };
         Ok((opened, recovery))
-    }
-
-    /// The directory has this format level from now on.
-    ///
-    /// # Errors
-    ///
-    /// I/O errors.
-    pub fn follow_level(&mut self, level: FormatLevel) -> Result<(), StorageError> {
-        let changed = self.recovery_point.change_form(OffsetText::at_level(level));
-        changed.context("write", &self.log.dir().join(recovery_point::NAME))
     }
 
     /// Lowers the size of a read. It still returns all batches of one append.

@@ -8,7 +8,7 @@ use std::path::Path;
 
 use kraft_model::Offset;
 
-use super::offset_text::OffsetText;
+use super::offset_text;
 use super::sector_file::{self, SectorFile};
 use crate::error::StorageError;
 
@@ -17,7 +17,6 @@ pub(super) const NAME: &str = "recovery-point";
 #[derive(Debug)]
 pub(super) struct RecoveryPoint {
     file: SectorFile,
-    form: OffsetText,
     stored: Offset,
     /// Whether the file was damaged when it was opened.
     pub was_damaged: bool,
@@ -27,15 +26,13 @@ impl RecoveryPoint {
     /// Without a valid file nothing is known to be flushed.
     pub(super) fn open(dir: &Path) -> Result<RecoveryPoint, StorageError> {
         let content = SectorFile::read(&dir.join(NAME))?;
-        let stored = OffsetText::read(&content);
+        let stored = offset_text::read(&content);
         let mut point = RecoveryPoint {
             file: SectorFile::at(dir.join(NAME))?,
-            form: OffsetText::for_log_in(dir),
             stored: stored.unwrap_or(Offset::ZERO),
             was_damaged: stored.is_none() && sector_file::is_written(&content),
         };
-        // The file has another form if the process ended just after the level was raised.
-        if !content.is_empty() {
+        if point.was_damaged {
             point.mend()?;
         }
         Ok(point)
@@ -45,25 +42,16 @@ impl RecoveryPoint {
         self.stored
     }
 
-    /// The file has this form from now on.
-    pub(super) fn change_form(&mut self, form: OffsetText) -> std::io::Result<()> {
-        if form == OffsetText::Checksummed && self.form != form {
-            self.file.write(&form.write(self.stored))?;
-            self.form = form;
-        }
-        Ok(())
-    }
-
     /// Writes the offset again if the file has something else, and returns whether it had.
     pub(super) fn mend(&mut self) -> Result<bool, StorageError> {
-        let was_wrong = self.file.mend(&self.form.write(self.stored))?;
+        let was_wrong = self.file.mend(&offset_text::write(self.stored))?;
         // The file of an empty log is empty, too.
         Ok(was_wrong && self.stored > Offset::ZERO)
     }
 
     /// The log is flushed up to `flushed`. If this cannot be stored, less is known, which is safe.
     pub(super) fn raise(&mut self, flushed: Offset) {
-        if flushed > self.stored && self.file.write(&self.form.write(flushed)).is_ok() {
+        if flushed > self.stored && self.file.write(&offset_text::write(flushed)).is_ok() {
             self.stored = flushed;
         }
     }
@@ -72,7 +60,7 @@ impl RecoveryPoint {
     /// like lost records.
     pub(super) fn lower(&mut self, end: Offset) -> std::io::Result<()> {
         if end < self.stored {
-            self.file.write(&self.form.write(end))?;
+            self.file.write(&offset_text::write(end))?;
             self.file.sync()?;
             self.stored = end;
         }

@@ -67,6 +67,7 @@ impl PartitionLog {
         free_name: impl FnOnce() -> Result<(), StorageError>,
     ) -> Result<PartitionLog, StorageError> {
         let mut log = SegmentedLog::empty(dir, config, files, Offset::ZERO);
+        log.may_repair = true;
         // Also if the log stays empty, an orderly stop must sync the name of its file.
         log.names_changed = true;
         let fill = |unfinished: &Path| {
@@ -100,11 +101,12 @@ impl PartitionLog {
     /// As [`PartitionLog::open`], for a log that has not read its directory yet. `found` is the topic in its
     /// `partition.metadata`.
     pub(crate) fn load(
-        log: SegmentedLog,
+        mut log: SegmentedLog,
         topic: TopicId,
         found: Option<TopicId>,
         state: OpenState,
     ) -> Result<(PartitionLog, Recovery), StorageError> {
+        log.may_repair = true;
         let (dir, config) = (&log.dir(), log.config);
         let mismatch = || StorageError::TopicId { dir: dir.to_owned(), expected: topic, found };
         if found.is_some_and(|found| found != topic) {

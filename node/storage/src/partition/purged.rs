@@ -5,11 +5,6 @@ use kraft_model::cleaner::{PurgePoint, PurgedLog};
 use super::PartitionLog;
 
 impl PartitionLog {
-    /// The cluster's format level has purge points and compaction markers.
-    pub fn allow_purge_points(&mut self) {
-        self.log.may_note_cleanings = true;
-    }
-
     pub fn purge_point(&self) -> PurgePoint {
         self.log.purge_point
     }

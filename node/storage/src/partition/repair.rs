@@ -9,11 +9,6 @@ use crate::repair::{CheckJob, Checked, Findings, RepairJob, Repaired};
 use crate::segment::hole::Hole;
 
 impl PartitionLog {
-    /// The cluster's format level has the files that repairs need, and that of the log's start.
-    pub fn allow_repairs(&mut self) {
-        self.log.may_repair = true;
-    }
-
     /// The offsets whose records are damaged or missing, in order.
     pub fn holes(&self) -> Vec<Hole> {
         self.log.holes()

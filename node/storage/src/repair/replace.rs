@@ -30,7 +30,7 @@ impl SegmentedLog {
             interval_bytes: self.config.index_interval_bytes,
             aborted: self.with_aborted.get(&segment.base).map(|index| index.checksum),
             is_outdated: self.outdated.iter().any(overlaps),
-            compaction_marker: self.next_compaction_marker().filter(|_| is_purged),
+            compaction_marker: is_purged.then(|| self.next_compaction_marker()),
             divides_at_start: false,
             patch: Vec::new(),
             accepts_loss: false,

@@ -12,11 +12,11 @@ pub(crate) const META_PROPERTIES: &str = "meta.properties";
 /// Only kraft writes this key. Without it, the file is from Apache Kafka.
 pub(crate) const FORMAT_KEY: &str = "kraft.format";
 
-/// From format level 10 on, the file has the checksum of its ids.
+/// The file gets the checksum of its ids with the cluster's level.
 const CHECKSUM_KEY: &str = "kraft.crc32c";
 
-/// A new directory may be for a cluster of any level, so every release must accept it.
-pub(crate) const NEW_DIRECTORY: FormatLevel = FormatLevel::TOPICS;
+/// A directory has this level until its node has replayed that of the cluster.
+pub(crate) const NEW_DIRECTORY: FormatLevel = FormatLevel(1);
 
 /// The level of a formatted directory. Does not lock it.
 ///
@@ -27,11 +27,6 @@ pub fn read_level(dir: &Path, newest: FormatLevel) -> Result<FormatLevel, Storag
     parse(dir, &read(dir)?, newest)
 }
 
-/// The level of the directory that contains the metadata log in `dir`, if it can be read.
-pub(crate) fn of_log_in(dir: &Path) -> Option<FormatLevel> {
-    read_level(dir.parent()?, FormatLevel::NEWEST).ok()
-}
-
 /// From now on releases without this level refuse the directory. The caller holds its lock.
 ///
 /// # Errors
@@ -39,8 +34,7 @@ pub(crate) fn of_log_in(dir: &Path) -> Option<FormatLevel> {
 /// As [`read_level`], and I/O errors.
 pub fn raise_level(dir: &Path, level: FormatLevel) -> Result<(), StorageError> {
     let text = read(dir)?;
-    // The releases of the unrecorded levels accept no other value than that of a new directory.
-    if level <= parse(dir, &text, FormatLevel::NEWEST)?.max(FormatLevel::UNRECORDED) {
+    if level <= parse(dir, &text, FormatLevel::NEWEST)? {
         return Ok(());
     }
     let raised = text.lines().map(|line| match value(line, FORMAT_KEY) {
@@ -48,7 +42,7 @@ pub fn raise_level(dir: &Path, level: FormatLevel) -> Result<(), StorageError> {
         None => format!("{line}\n"),
     });
     let mut raised: String = raised.collect();
-    if level >= FormatLevel::COMMIT_POINTS && value(&text, CHECKSUM_KEY).is_none() {
+    if value(&text, CHECKSUM_KEY).is_none() {
         raised.push_str(&format!("{CHECKSUM_KEY}={}\n", checksum_of_ids(&text)));
     }
     let path = dir.join(META_PROPERTIES);

@@ -373,8 +373,6 @@ fn a_damaged_log_is_not_compacted() {
 /// A log whose key `ada` is deleted without a trace, and its first segment from before that.
 fn purged(home: &Home) -> (PartitionLog, Vec<u8>) {
     let mut log = home.create();
-    log.allow_repairs();
-    log.allow_purge_points();
     put(&mut log, 1, &[("ada", Some("1")), ("bob", Some("2"))]);
     let older = std::fs::read(&home.files(".log")[0]).unwrap();
     put(&mut log, 1, &[("ada", None)]);

@@ -1,8 +1,11 @@
 //! Random corruption: a log can always be opened, all records that can be read are unchanged, and
 //! every loss is reported.
 
+use std::collections::BTreeMap;
+
 use kraft_model::Offset;
 use kraft_model::log::Log;
+use kraft_storage::PartitionLog;
 use kraft_storage::{Damage, OpenState, Verdict, mark_as_reported, scan_segment};
 
 use crate::support::{Home, Random, append, batch, directory, read_all, small};
@@ -30,6 +33,18 @@ fn corrupt(home: &Home, random: &mut Random) -> String {
     format!("{what} at {at} of {}", path.display())
 }
 
+/// The batches outside the holes, by their base offsets.
+fn readable_batches(log: &PartitionLog) -> BTreeMap<Offset, Vec<u8>> {
+    let (mut from, mut all) = (log.start(), BTreeMap::new());
+    while let Some(records) = read_all(log, log.first_outside_holes(from).min(log.end())) {
+        for (at, batch) in records.batches() {
+            all.insert(batch.base, records.bytes[at..at + batch.size].to_vec());
+        }
+        from = records.end;
+    }
+    all
+}
+
 #[test]
 fn corruption_changes_no_record_and_every_loss_is_reported() {
     for seed in 0..400 {
@@ -40,33 +55,31 @@ fn corruption_changes_no_record_and_every_loss_is_reported() {
             let count = 1 + random.below(3) as usize;
             append(&mut log, (i / 9) as i32, batch(count, random.below(500) as usize, i));
         }
-        let whole: Vec<_> = {
-            let (mut from, mut all) = (Offset::ZERO, Vec::new());
-            while let Some(records) = read_all(&log, from) {
-                all.extend(records.batches().map(|(at, b)| records.bytes.slice(at..at + b.size)));
-                from = records.end;
-            }
-            all
-        };
+        let whole = readable_batches(&log);
         let end = log.end();
         home.close(log);
         let done = corrupt(&home, &mut random);
         let context = format!("seed {seed}: {done}");
         let state = OpenState { recovery_point: end, scan_all: true, ..OpenState::default() };
         let (log, recovery) = home.open(state);
-        let (mut from, mut index) = (log.start(), 0);
-        while let Some(records) = read_all(&log, from) {
-            for (at, batch) in records.batches() {
-                let bytes = records.bytes.slice(at..at + batch.size);
+        let found = readable_batches(&log);
+        for (base, bytes) in &whole {
+            match found.get(base) {
                 // The leader epoch is the only field that no checksum covers.
-                assert_eq!(bytes[..12], whole[index][..12], "{context}");
-                assert_eq!(bytes[16..], whole[index][16..], "{context}");
-                index += 1;
+                Some(read) => assert_eq!(
+                    (&read[..12], &read[16..]),
+                    (&bytes[..12], &bytes[16..]),
+                    "{context}"
+                ),
+                None => {
+                    let is_in_hole = log.first_outside_holes(*base) > *base;
+                    assert!(is_in_hole || *base >= log.end(), "{context}: {base} is missing");
+                }
             }
-            from = records.end;
         }
-        assert_eq!(from, log.end(), "{context}");
+        assert!(found.keys().all(|base| whole.contains_key(base)), "{context}");
         assert_eq!(log.end() < end, recovery.damage.is_some(), "{context}: {recovery:?}");
+        let from = log.end();
         drop(log);
         if let Some(Damage { set_aside, .. }) = recovery.damage
             && !set_aside.is_empty()

@@ -22,17 +22,14 @@ fn a_directory_is_formatted_once_and_keeps_its_identity() {
 }
 
 #[test]
-fn a_level_is_stored_only_when_old_releases_must_refuse_the_directory() {
+fn a_level_is_stored_beside_the_other_keys_and_never_lowered() {
     let dir = directory();
     let (path, old, new) =
-        (dir.path().join("meta.properties"), FormatLevel::GROUPS, FormatLevel::NEWEST);
+        (dir.path().join("meta.properties"), FormatLevel::UNRECORDED, FormatLevel::NEWEST);
     format(dir.path(), CLUSTER, NodeId(1)).unwrap();
     let before = format!("# a remark\n{}own = key\n", std::fs::read_to_string(&path).unwrap());
     std::fs::write(&path, &before).unwrap();
-    raise_level(dir.path(), old).unwrap();
-    assert!(
-        before.contains("kraft.format=1\n") && std::fs::read_to_string(&path).unwrap() == before
-    );
+    assert!(before.contains("kraft.format=1\n"));
 
     raise_level(dir.path(), new).unwrap();
     raise_level(dir.path(), old).unwrap();
@@ -145,7 +142,7 @@ fn no_changed_bit_gives_a_directory_other_ids() {
     let dir = directory();
     let (path, ids) =
         (dir.path().join("meta.properties"), format(dir.path(), CLUSTER, NodeId(1)).unwrap());
-    raise_level(dir.path(), FormatLevel::COMMIT_POINTS).unwrap();
+    raise_level(dir.path(), FormatLevel::OLDEST).unwrap();
     let whole = std::fs::read(&path).unwrap();
     for bit in 0..8 * whole.len() {
         let mut changed = whole.clone();

@@ -17,15 +17,13 @@ fn flip(home: &Home, segment: usize, (byte, mask): (usize, u8)) {
 }
 
 fn reopened(home: &Home, end: i64) -> PartitionLog {
-    let (mut log, _) = home.reopen(OpenState { recovery_point: Offset(end), ..Default::default() });
-    log.allow_repairs();
+    let (log, _) = home.reopen(OpenState { recovery_point: Offset(end), ..Default::default() });
     log
 }
 
 /// Segments of one batch of ten records each, with these timestamps.
 fn segments(home: &Home, timestamps: &[i64]) -> PartitionLog {
     let mut log = home.create();
-    log.allow_repairs();
     for &timestamp in timestamps {
         log.roll();
         append(&mut log, 1, batch(10, 10, timestamp));
@@ -120,7 +118,6 @@ fn a_cut_time_index_hides_no_young_record_however_far_the_next_ones_are() {
 fn a_changed_header_gets_into_no_producer_snapshot() {
     let home = Home::new(small());
     let mut log = home.create();
-    log.allow_repairs();
     append(&mut log, 1, from_producer(1, 7, 0));
     flip(&home, 0, (50, 8));
     log.roll();
@@ -156,7 +153,6 @@ fn a_truncation_at_damage_keeps_the_records_before_it_as_a_hole() {
     let (home, other) = (Home::new(small()), Home::new(small()));
     let [mut log, healthy] = [&home, &other].map(|home| {
         let mut log = home.create();
-        log.allow_repairs();
         (0..4).for_each(|time| append(&mut log, 1, batch(10, 10, time)));
         log
     });
@@ -189,7 +185,6 @@ fn a_wrong_epoch_is_corrected_in_one_batch_while_the_next_one_is_fetched() {
     let (home, other) = (Home::new(small()), Home::new(small()));
     let [mut log, healthy] = [&home, &other].map(|home| {
         let mut log = home.create();
-        log.allow_repairs();
         (0..2).for_each(|time| append(&mut log, 1, batch(10, 10, time)));
         log.roll();
         append(&mut log, 1, batch(10, 10, 2));
@@ -269,7 +264,6 @@ fn a_segment_with_a_wrong_name_gets_its_name_back() {
 fn a_changed_note_of_the_start_deletes_nothing() {
     let home = Home::new(small());
     let mut log = segments(&home, &[1, 2]);
-    log.allow_purge_points();
     log.advance_start(Offset(1));
     home.close(log);
     assert_eq!(reopened(&home, 20).start(), Offset(1));

@@ -431,7 +431,7 @@ fn a_limited_read_returns_at_least_one_batch_from_memory_and_from_disk() {
 fn without_its_file_the_commit_point_is_the_first_batch_once_that_must_be_committed() {
     let home = Home::new();
     format(home.0.path(), ClusterId(1), NodeId(1)).unwrap();
-    raise_level(home.0.path(), FormatLevel::COMMIT_POINTS).unwrap();
+    raise_level(home.0.path(), FormatLevel::OLDEST).unwrap();
     let (mut log, _) = home.open();
     log.append_leader_change(Epoch(1), NodeId(1));
     assert_eq!(log.commit_point(), None);

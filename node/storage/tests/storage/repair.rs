@@ -12,7 +12,6 @@ use crate::support::{Home, TOPIC, append, batch, change, read_all, small};
 fn replica() -> (Home, PartitionLog) {
     let home = Home::new(small());
     let mut log = home.create();
-    log.allow_repairs();
     (0..30).for_each(|i| append(&mut log, 1 + i32::from(i >= 20), batch(4, 100, i)));
     (home, log)
 }
@@ -50,9 +49,8 @@ fn a_changed_epoch_at_the_end_of_a_segment_does_not_hide_the_later_epochs() {
         bytes[epoch] ^= 8;
     });
     let (mut log, _) = home.open(OpenState::default());
-    log.allow_repairs();
     assert_eq!((log.last_epoch(), log.end_of_epoch(1)), (2, healthy.end_of_epoch(1)));
-    assert_eq!(check_first_segment(&mut log), [Hole { from: Offset(end.0 - 4), to: end }]);
+    assert_eq!(log.holes(), [Hole { from: Offset(end.0 - 4), to: end }]);
     repair_first_segment(&mut log, read_all(&healthy, Offset::ZERO));
     assert_eq!(read_all(&log, Offset::ZERO), read_all(&healthy, Offset::ZERO));
 }
@@ -63,7 +61,6 @@ fn a_segment_that_is_removed_before_its_flush_is_a_hole_and_no_failed_disk() {
     let files = OpenFiles::new(2);
     let mut log =
         PartitionLog::create(&home.path(), TOPIC, home.config, files, false, || Ok(())).unwrap();
-    log.allow_repairs();
     (0..100).for_each(|i| append(&mut log, 1, batch(4, 100, i)));
     std::fs::remove_file(&home.files(".log")[0]).unwrap();
     log.sealed_flush_job().unwrap().run().unwrap();

@@ -93,7 +93,8 @@ fn producer_snapshots_are_deleted_with_their_segments() {
     assert_eq!(last_end(&log), Some(log.end()));
     // A snapshot that a running flush has written too late is deleted at the next start.
     std::fs::write(&all[0], "").unwrap();
-    let (log, _) = home.open(OpenState { log_start: Offset(150), ..OpenState::default() });
+    let (log, _) =
+        home.open(OpenState { log_start: Offset(150), intact: true, ..OpenState::default() });
     assert_eq!((home.files(".snapshot"), log.start()), (left, Offset(150)));
 }
 

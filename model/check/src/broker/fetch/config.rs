@@ -12,4 +12,4 @@ pub struct FetchModel {
 }
 
 pub const SESSIONS: FetchModel =
-    FetchModel { name: "broker-fetch", rules: Mutated(None), changes: 3 };
+    FetchModel { name: "broker-fetch", rules: Mutated::SHIPPED, changes: 3 };

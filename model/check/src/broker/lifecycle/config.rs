@@ -19,7 +19,7 @@ pub struct LifecycleModel {
 
 pub const ALONE: LifecycleModel = LifecycleModel {
     name: "broker",
-    rules: Mutated(None),
+    rules: Mutated::SHIPPED,
     is_unfinished: false,
     has_rival: false,
     stops: true,

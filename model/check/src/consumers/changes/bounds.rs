@@ -160,7 +160,7 @@ pub(super) const T_AND_U: Wish = Wish { topics: &["t", "u"], ..T };
 /// Two clients of the consumer protocol, and nothing that happens to them.
 pub(super) const CALM: ChangeModel = ChangeModel {
     name: "consumers-calm",
-    rules: Mutated(None),
+    rules: Mutated::SHIPPED,
     roles: &[Role::of("alice", Speaks::Consumer), Role::of("bob", Speaks::Consumer)],
     given: 0,
     topics: &[("t", 2)],

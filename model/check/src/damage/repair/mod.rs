@@ -24,7 +24,7 @@ pub(super) struct RepairModel {
 }
 
 pub(super) const HOLES: RepairModel =
-    RepairModel { name: "damage-repair", rules: Mutated(None), purge_point: 0 };
+    RepairModel { name: "damage-repair", rules: Mutated::SHIPPED, purge_point: 0 };
 
 pub(super) const OLDER_COPIES: RepairModel =
     RepairModel { name: "damage-repair-compacted", purge_point: 2, ..HOLES };

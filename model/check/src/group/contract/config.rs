@@ -40,7 +40,7 @@ const fn fixed(client: Client, offers: &'static [Offer]) -> Role {
 /// Two dynamic members.
 pub(super) const REQUESTS: Contract = Contract {
     name: "group-requests",
-    rules: Mutated(None),
+    rules: Mutated::SHIPPED,
     subject: "every request from every sender",
     roles: &[dynamic(0, &[PLAIN]), dynamic(1, &[PATIENT])],
     generations: (0, 2),

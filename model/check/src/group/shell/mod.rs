@@ -20,7 +20,7 @@ struct ShellModel {
     faults: u8,
 }
 
-const SHELL: ShellModel = ShellModel { rules: Mutated(None), requests: 3, faults: 2 };
+const SHELL: ShellModel = ShellModel { rules: Mutated::SHIPPED, requests: 3, faults: 2 };
 
 pub(super) fn configuration() -> Configuration {
     configuration!(SHELL, Tier::Quick)

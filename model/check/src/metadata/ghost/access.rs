@@ -81,7 +81,6 @@ impl Decision<'_> {
     pub(super) fn create_acls(&mut self, acls: &[Acl]) -> Response {
         let mut bytes: usize = self.told.acls.iter().map(Acl::bytes).sum();
         let mut create = |acl: &Acl| {
-            self.gate?;
             let is_other_cluster =
                 acl.on.resource == ResourceType::Cluster && acl.on.name != CLUSTER;
             unless(acl.on.name.is_empty() || is_other_cluster, InvalidRequest)?;
@@ -97,7 +96,6 @@ impl Decision<'_> {
     }
 
     pub(super) fn delete_acls(&mut self, filters: &[AclFilter]) -> Answer<Vec<Vec<Acl>>> {
-        self.gate?;
         let acls = self.before.acls.iter();
         let left = acls.clone().filter(|acl| !filters.iter().any(|it| it.selects(acl)));
         let left: BTreeSet<Acl> = left.cloned().collect_by_insert();
@@ -115,7 +113,6 @@ impl Decision<'_> {
         changes.sort_by_key(|it| &it.user);
         changes.dedup_by_key(|it| &it.user);
         let mut alter = |change: &UserChange| {
-            self.gate?;
             // One more change may be needed for the secret.
             self.check_room(2)?;
             unless(users[&change.user] > 1, DuplicateResource)?;
@@ -148,7 +145,6 @@ impl Decision<'_> {
     pub(super) fn alter_quotas(&mut self, changes: &[QuotaChange]) -> Response {
         let entities = counts(changes.iter().map(|it| &it.entity));
         let mut alter = |change: &QuotaChange| {
-            self.gate?;
             unless(entities[&change.entity] > 1 || !is_valid(change), InvalidRequest)?;
             self.check_room(change.rates.len())?;
             self.alter_quota(change)

@@ -9,8 +9,8 @@ use kraft_model::ErrorCode::{
 use kraft_model::collect::CollectByInsert;
 use kraft_model::limits::PRODUCER_ID_BLOCK;
 use kraft_model::metadata::{
-    Broker, BrokerHeartbeat, BrokerRegistration, Fenced, FormatLevel, HeartbeatReply, Inventory,
-    Response, ShrinkReason,
+    Broker, BrokerHeartbeat, BrokerRegistration, Fenced, HeartbeatReply, Inventory, Response,
+    ShrinkReason,
 };
 use kraft_model::{BrokerEpoch, DirectoryId, NodeId};
 
@@ -146,9 +146,7 @@ impl Decision<'_> {
         self.check_epoch(broker, epoch)?;
         self.renew(broker);
         self.watch.sessions.entry(broker).and_modify(|end| *end = metadata_offset.max(*end));
-        if self.told.level() >= FormatLevel::REPAIRS {
-            self.watch.replayed.insert(broker, metadata_offset);
-        }
+        self.watch.replayed.insert(broker, metadata_offset);
         self.heard_from(broker);
         let is_caught_up = metadata_offset.0 > epoch.0;
         let leads = self.told.partitions().any(|(_, it)| it.leader == Some(broker));

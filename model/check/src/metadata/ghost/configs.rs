@@ -20,7 +20,6 @@ impl Decision<'_> {
         let resources = counts(changes.iter().map(|it| (it.kind, &it.resource)));
         let mut edited = 0;
         let mut alter = |change: &ConfigChange| {
-            self.gate?;
             unless(resources[&(change.kind, &change.resource)] > 1, InvalidRequest)?;
             self.check_resource(change.kind, &change.resource)?;
             self.alter_config(change, &mut edited)

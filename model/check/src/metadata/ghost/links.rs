@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kraft_model::inline::Nodes;
-use kraft_model::metadata::{ControllerDefaults, FormatLevel, Notice, ShrinkReason, Timer};
+use kraft_model::metadata::{ControllerDefaults, Notice, ShrinkReason, Timer};
 use kraft_model::{
     BrokerEpoch, EpochEnd, Incarnation, LeaderEpoch, NodeId, Offset, TopicPartition,
 };
@@ -14,9 +13,6 @@ use super::Decision;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct Peers {
     pub links: BTreeMap<NodeId, Incarnation>,
-    /// The newest level of each node, and whether it has a link.
-    pub releases: BTreeMap<NodeId, (FormatLevel, bool)>,
-    pub voters: Nodes,
     pub is_dynamic: bool,
 }
 
@@ -55,24 +51,9 @@ impl Peers {
             Notice::PeerGone { broker, incarnation } => {
                 self.links.retain(|&id, &mut process| (id, process) != (broker, incarnation));
             }
-            Notice::Linked { node, newest } => {
-                self.releases.insert(node, (newest, true));
-            }
-            Notice::Unlinked { node, is_member: true } => {
-                self.releases.entry(node).and_modify(|(_, is_linked)| *is_linked = false);
-            }
-            Notice::Unlinked { node, .. } => {
-                self.releases.remove(&node);
-            }
-            Notice::CheckBalance(_) => {}
-            Notice::Voters { voters, is_dynamic } => {
-                (self.voters, self.is_dynamic) = (voters, is_dynamic);
-            }
+            Notice::Linked { .. } | Notice::Unlinked { .. } | Notice::CheckBalance(_) => {}
+            Notice::Voters { is_dynamic, .. } => self.is_dynamic = is_dynamic,
         }
-    }
-
-    pub(super) fn is_linked(&self, node: NodeId) -> bool {
-        self.releases.get(&node).is_some_and(|&(_, is_linked)| is_linked)
     }
 }
 
@@ -99,7 +80,6 @@ impl Decision<'_> {
     pub(super) fn lead(&mut self) {
         if self.told.features.is_empty() {
             self.bootstrap();
-            self.expected.level = Some(self.told.level());
         }
         *self.watch = Watch::default();
         for broker in self.told.brokers.values().filter(|it| !it.fenced) {

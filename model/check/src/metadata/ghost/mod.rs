@@ -19,13 +19,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_model::limits::MAX_RECORDS_PER_BATCH;
 use kraft_model::metadata::{
-    ControllerDefaults, Event, Fenced, FormatLevel, Image, Record, Refusal, Request, Response,
-    Timer,
+    ControllerDefaults, Event, Fenced, Image, Record, Refusal, Request, Response, Timer,
 };
 use kraft_model::{ClusterId, ErrorCode, NodeId};
 
 pub(super) use access::is_cluster_action;
-pub(super) use features::level_of;
 pub(crate) use links::{Peers, Watch};
 pub(super) use told::Told;
 
@@ -50,8 +48,6 @@ pub(super) struct Expected {
     /// The timers that begin, or begin again.
     pub started: BTreeSet<Timer>,
     pub fenced: Vec<Fenced>,
-    /// K7: the highest level of the records, if it may be above the first.
-    pub level: Option<FormatLevel>,
     /// The controller has placed replicas against the rules.
     pub is_misplaced: bool,
     /// A partition has no next epoch, so the controller must stop.
@@ -68,8 +64,6 @@ struct Decision<'a> {
     defaults: ControllerDefaults,
     /// The controller's image after the step, for its choices and for offsets.
     chosen: &'a Image,
-    /// K7: the error for all entries, if the cluster may not use the request's level.
-    gate: Answer,
     /// K1: the changes that still fit into the request's batch.
     room: usize,
     expected: Expected,
@@ -102,11 +96,6 @@ impl Ghost {
         it.expected
     }
 
-    /// K7: the response if the active controller's release cannot read the request.
-    pub(super) fn unreadable(&self, request: &Request, defaults: ControllerDefaults) -> Response {
-        self.clone().decision(defaults, &self.told, &Image::default()).refuse(request)
-    }
-
     fn decision<'a>(
         &'a mut self,
         defaults: ControllerDefaults,
@@ -114,8 +103,8 @@ impl Ghost {
         chosen: &'a Image,
     ) -> Decision<'a> {
         let Ghost { told, peers, watch } = self;
-        let (gate, room, expected) = (Ok(()), MAX_RECORDS_PER_BATCH, Expected::default());
-        Decision { before, told, peers, watch, defaults, chosen, gate, room, expected }
+        let (room, expected) = (MAX_RECORDS_PER_BATCH, Expected::default());
+        Decision { before, told, peers, watch, defaults, chosen, room, expected }
     }
 }
 
@@ -129,17 +118,7 @@ impl Decision<'_> {
     }
 
     fn answer(&mut self, request: &Request, entropy: u64) -> Response {
-        self.gate = unless(!self.may_use(level_of(request)), ErrorCode::UnsupportedVersion);
         let response = self.respond(request, entropy);
-        self.expected.level = match request {
-            Request::UpdateFeatures { .. } => Some(self.told.level()),
-            Request::RegisterWithLogs(..) | Request::ReportLogs(_) => None,
-            // The record that ends a mirror has the level of the one that began it.
-            Request::AlterConfigs { .. } if self.told.mirrors() < self.before.mirrors() => {
-                Some(FormatLevel::MIRRORS)
-            }
-            _ => self.gate.ok().map(|()| level_of(request)),
-        };
         if let Request::CreateTopics { validate_only: true, .. }
         | Request::CreatePartitions { validate_only: true, .. }
         | Request::AlterConfigs { validate_only: true, .. }
@@ -149,21 +128,6 @@ impl Decision<'_> {
             self.told.clone_from(self.before);
         }
         response
-    }
-
-    /// Each entry gets the error, in a response that the sender expects.
-    fn refuse(&mut self, request: &Request) -> Response {
-        let code = ErrorCode::UnsupportedVersion;
-        self.gate = Err(code);
-        match request {
-            Request::OfClient(asked) => self.refuse(&asked.request),
-            Request::UpdateFeatures { .. } => Response::UpdateFeatures(Err(code.into())),
-            Request::RegisterWithLogs(..) => Response::RegisterBroker(Err(code.into())),
-            Request::ReportLogs(_) => Response::ReportLogs(Err(code)),
-            Request::CreateTopics { .. } | Request::AlterConfigs { .. } => self.respond(request, 0),
-            _ if level_of(request) == FormatLevel::TOPICS => Response::Denied(code),
-            _ => self.respond(request, 0),
-        }
     }
 
     fn respond(&mut self, request: &Request, entropy: u64) -> Response {
@@ -187,7 +151,7 @@ impl Decision<'_> {
             Request::ReportLogs(asked) => Response::ReportLogs(self.report_logs(asked)),
             Request::ReportSpace(asked) => {
                 let is_stale = self.told.epoch(asked.broker) != Some(asked.epoch);
-                Response::ReportSpace(self.gate.and(unless(is_stale, ErrorCode::StaleBrokerEpoch)))
+                Response::ReportSpace(unless(is_stale, ErrorCode::StaleBrokerEpoch))
             }
             Request::AlterUsers(asked) => self.alter_users(asked),
             Request::CreateAcls { acls } => self.create_acls(acls),

@@ -1,7 +1,7 @@
 //! A partition after an event: its replicas (P7), its leader (P5, D2), its ELR (P6) and its epochs (P2).
 
 use kraft_model::inline::Nodes;
-use kraft_model::metadata::{ElectionType, FormatLevel, Partition};
+use kraft_model::metadata::{ElectionType, Partition};
 use kraft_model::{EpochEnd, NodeId, TopicPartition};
 
 use super::Decision;
@@ -141,7 +141,7 @@ impl Decision<'_> {
         };
         let first = running.first().copied().filter(|_| is_unclean);
         let without_reports = last_known.filter(|&it| self.is_usable(it, on)).or(first);
-        if running.len() < 2 || self.told.level() < FormatLevel::REPAIRS {
+        if running.len() < 2 {
             return without_reports;
         }
         if without_reports.is_none() && running != partition.replicas {

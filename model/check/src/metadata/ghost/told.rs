@@ -4,13 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_model::access::Acl;
 use kraft_model::collect::CollectByInsert;
-use kraft_model::metadata::config::{
-    MIN_INSYNC_REPLICAS, MIRROR_SOURCE, UNCLEAN_LEADER_ELECTION, broker_name,
-};
+use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION, broker_name};
 use kraft_model::metadata::partition::Policy;
 use kraft_model::metadata::{
-    Broker, Configs, ControllerDefaults, FORMAT_FEATURE, FormatLevel, Image, Partition,
-    ResourceKind, ScramCredential, ScramMechanism,
+    Broker, Configs, ControllerDefaults, Image, Partition, ResourceKind, ScramCredential,
+    ScramMechanism,
 };
 use kraft_model::quota::{Entity, Rates};
 use kraft_model::{BrokerEpoch, NodeId, Secret, TopicId, TopicPartition};
@@ -132,15 +130,6 @@ impl Told {
             min_isr: min_isr.unwrap_or(defaults.min_insync_replicas),
             unclean: unclean.unwrap_or(defaults.unclean_leader_election),
         }
-    }
-
-    /// The number of mirror topics.
-    pub(super) fn mirrors(&self) -> usize {
-        self.configs.values().filter(|configs| configs.contains_key(MIRROR_SOURCE.name)).count()
-    }
-
-    pub(crate) fn level(&self) -> FormatLevel {
-        self.features.get(FORMAT_FEATURE).map_or(FormatLevel::GROUPS, |&it| FormatLevel(it))
     }
 }
 

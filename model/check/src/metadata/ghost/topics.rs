@@ -27,7 +27,6 @@ impl Decision<'_> {
         let names = counts(topics.iter().map(|it| &it.name));
         let total: usize = topics.iter().map(|it| self.partitions_of(it)).sum();
         let mut create = |nth, asked: &NewTopic| {
-            self.gate?;
             unless(total > MAX_RECORDS_PER_BATCH, PolicyViolation)?;
             unless(names[&asked.name] > 1, InvalidRequest)?;
             let created = self.create_topic(TopicId::drawn(entropy, nth), asked)?;

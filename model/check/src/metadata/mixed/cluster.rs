@@ -2,18 +2,14 @@
 
 use kraft_model::NodeId;
 use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION};
-use kraft_model::metadata::{
-    ControllerDefaults, ElectionType, FormatLevel, Partition, Request, ResourceKind,
-};
+use kraft_model::metadata::{ElectionType, Partition, Request, ResourceKind};
 
 use super::configs::set;
 use super::partitions::{all_ids, proposal, proposals, reports};
 use super::topics::configured;
 use super::{LOOSE, PLAIN, STRICT, brokers, configs, forms, partitions, topics};
 use crate::frame::Witness;
-use crate::metadata::of_brokers::{
-    alive, beat, defaults, epoch, join, process, running, silent, with_brokers,
-};
+use crate::metadata::of_brokers::{alive, beat, epoch, join, process, running, silent};
 use crate::metadata::of_operators::{alter, create, nodes, on};
 use crate::metadata::of_partitions::{elect, ends, reassign, restart};
 use crate::metadata::{Action, MetadataModel, State};
@@ -23,12 +19,6 @@ pub(in crate::metadata) fn newest() -> State {
     let mut state = troubled(running());
     state.apply(Action::Ask(Request::ReportLogs(reports(&state, 2, ends(0, 5)))));
     state
-}
-
-/// Elections do not wait for reports at this level, and unclean ones are the default.
-pub(in crate::metadata) fn older() -> State {
-    let defaults = ControllerDefaults { unclean_leader_election: true, ..defaults() };
-    troubled(with_brokers(State::fresh(defaults, FormatLevel::FEATURES), &[1, 2]))
 }
 
 /// Adds broker 4, which fails, and three topics with these partitions:

@@ -2,8 +2,8 @@
 
 use kraft_model::inline::Nodes;
 use kraft_model::metadata::{
-    AlterPartition, ElectLeaders, ElectionType, Finding, FormatLevel, IsrProposal, LogReport,
-    Partition, ReassignPartition, ReportLogs, Request,
+    AlterPartition, ElectLeaders, ElectionType, Finding, IsrProposal, LogReport, Partition,
+    ReassignPartition, ReportLogs, Request,
 };
 use kraft_model::{BrokerEpoch, NodeId, TopicPartition};
 
@@ -20,10 +20,7 @@ pub(super) fn requests(state: &State) -> Vec<Request> {
     let mut requests = of_operators(state);
     for broker in 1..=4 {
         requests.extend(isr_changes(state, broker));
-        // K7: brokers send no reports at a lower level.
-        if state.ghost.told.level() >= FormatLevel::REPAIRS {
-            requests.extend(findings(state, broker).into_iter().map(Request::ReportLogs));
-        }
+        requests.extend(findings(state, broker).into_iter().map(Request::ReportLogs));
     }
     requests
 }

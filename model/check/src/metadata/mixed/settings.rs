@@ -17,10 +17,10 @@ use super::forms::{self, lists};
 use super::topics::{configured, deletions};
 use crate::frame::Witness;
 use crate::metadata::of_brokers::{epoch, running};
+use crate::metadata::of_defaults::update;
 use crate::metadata::of_operators::{
     acl, acls_about, alter, alter_users, asked, create, delete, of_client, on, password, quota_of,
 };
-use crate::metadata::of_releases::update;
 use crate::metadata::{Action, MetadataModel, State};
 
 pub(in crate::metadata) fn furnished() -> State {

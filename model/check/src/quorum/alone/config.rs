@@ -47,7 +47,7 @@ impl AloneModel {
 pub(super) const ELECTIONS: AloneModel = AloneModel {
     name: "quorum-alone-elections",
     about: "5 static voters, any request for a vote and any response, restarts with a damaged log",
-    rules: Mutated(None),
+    rules: Mutated::SHIPPED,
     voters: &[0, 1, 2, 3, 4],
     is_static: true,
     begins: Beginning::Follower,

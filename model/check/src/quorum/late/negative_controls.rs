@@ -10,7 +10,7 @@ use crate::quorum::record::Record;
 use crate::quorum::{Action, Bounds, QuorumModel};
 
 fn by_bug(invariant: &'static str, bug: Bug, model: QuorumModel<3>) {
-    let bounds = Bounds { rules: Mutated(Some(bug)), ..model.bounds };
+    let bounds = Bounds { rules: Mutated::with(bug), ..model.bounds };
     in_model(invariant, QuorumModel::<3>::with_slow_links(bounds, model.slow_links));
 }
 

@@ -42,7 +42,7 @@ pub(super) fn are_decided_rightly(node: &Probe) -> bool {
 fn knows_last_change(node: &Probe) -> bool {
     let Some(record) = node.log.voters_below(node.log.end()) else { return true };
     let (me, stored) = (node.machine.me(), node.machine.durable());
-    let restarted = Quorum::new(Mutated(None), me, &[me], stored, &node.log);
+    let restarted = Quorum::new(Mutated::SHIPPED, me, &[me], stored, &node.log);
     [node.machine, restarted].iter().all(|machine| {
         machine.voters_at() == Some(record.offset) && machine.voters() == &record.voters[..]
     })

@@ -11,7 +11,7 @@ use crate::quorum::describe::{CHANGES, LIMITS, REQUESTS, RESPONSES, TIMERS};
 use crate::quorum::{Bounds, QuorumModel};
 
 fn by_bug(invariant: &'static str, bug: Bug, bounds: Bounds) {
-    in_model(invariant, QuorumModel::<3>::probed(Bounds { rules: Mutated(Some(bug)), ..bounds }));
+    in_model(invariant, QuorumModel::<3>::probed(Bounds { rules: Mutated::with(bug), ..bounds }));
 }
 
 negative_controls! {

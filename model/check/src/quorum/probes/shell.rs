@@ -96,7 +96,7 @@ fn resumes(node: &Probe) -> bool {
 /// A new process, which is the only voter unless its log has others.
 fn restarted(node: &Probe, stored: StoredState, log: DiskLog) -> Probe {
     let me = node.machine.me();
-    let machine = Quorum::new(Mutated(None), me, &[me], stored, &log);
+    let machine = Quorum::new(Mutated::SHIPPED, me, &[me], stored, &log);
     let timers = Default::default();
     Probe { machine, log, timers, is_active: false, effects: Vec::new() }.after(Event::Started)
 }

@@ -20,7 +20,6 @@ pub(super) struct AloneModel {
     pub rules: Mutated,
     pub replicas: i32,
     pub flushes: bool,
-    pub may_report: bool,
     /// At the start: the leader, the epochs of the log's records, and the checkpoint of the high watermark.
     pub begins: (Option<NodeId>, &'static [u8], i64),
     /// The bounds.
@@ -39,10 +38,12 @@ impl AloneModel {
         log.flush();
         let (id, producers) = (TopicPartition::default(), log.producers_at(log.end()));
         let replica = Replica::new(self.rules, id, ME, Offset(checkpoint), producers);
-        let mut state = State { replica, log, known: Known::new(), findings: Findings::default() };
-        if self.may_report {
-            state.step(&Event::MayReport);
-        }
+        let mut state = State {
+            replica,
+            log,
+            known: Known::new(!self.rules.is_kafka),
+            findings: Findings::default(),
+        };
         let replicas = (0..self.replicas).map(NodeId).collect();
         let leader_epoch = LeaderEpoch(log.last_epoch());
         state.step(&Event::View(Box::new(View {
@@ -71,10 +72,9 @@ impl AloneModel {
 pub(super) const ACKS: AloneModel = AloneModel {
     name: "replica-alone-acks",
     about: "acks=0, 1 and all with flushes, duplicates and timeouts",
-    rules: Mutated(None),
+    rules: Mutated::SHIPPED,
     replicas: 2,
     flushes: true,
-    may_report: false,
     begins: (Some(ME), &[], 0),
     records: 2,
     leader_epoch: 1,
@@ -113,7 +113,8 @@ pub(super) const THREE: AloneModel = AloneModel {
 
 pub(super) const FOLLOWER: AloneModel = AloneModel {
     name: "replica-alone-follower",
-    about: "any response of a leader, with flushes, at a format level without objections",
+    about: "any response of a leader, with flushes, by Kafka's rules without objections",
+    rules: Mutated::KAFKA,
     begins: (None, &[0], 2),
     records: 3,
     leader_epoch: 2,
@@ -129,8 +130,8 @@ pub(super) const FOLLOWER: AloneModel = AloneModel {
 pub(super) const OBJECTOR: AloneModel = AloneModel {
     name: "replica-alone-objector",
     about: "any response of a leader, with objections",
+    rules: Mutated::SHIPPED,
     flushes: false,
-    may_report: true,
     steps: &[elections, unclean_elections, records, mismatches, completions, overrulings],
     probes: &[late_responses, objections, odd_logs],
     ..FOLLOWER
@@ -140,7 +141,6 @@ pub(super) const DOUBTS: AloneModel = AloneModel {
     name: "replica-alone-doubts",
     about: "followers with any log, objections, deletions and damage",
     flushes: false,
-    may_report: true,
     begins: (Some(OTHERS[0]), &[0, 1], 1),
     records: 3,
     leader_epoch: 2,

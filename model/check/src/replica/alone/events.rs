@@ -227,7 +227,6 @@ pub(super) fn housekeeping(state: &State, all: &mut Vec<Input>) {
     all.extend(OTHERS.map(Event::FollowerSilent));
     all.extend([0, 1].map(|expiration| Event::ProducersChecked { now: i64::MAX, expiration }));
     all.extend([Event::Flushed(state.log.flushed()), Event::RequestExpired(0), Event::Repaired]);
-    all.extend((!state.known.may_report).then_some(Event::MayReport));
 }
 
 pub(super) fn deletions(state: &State, all: &mut Vec<Input>) {
@@ -288,7 +287,7 @@ pub(super) fn mismatches(state: &State, all: &mut Vec<Input>) {
         for kept in (-1..=now).map(|epoch| EpochEnd { epoch, end }) {
             respond(state, all, FetchOutcome::Diverging(kept));
             let starts = [Offset::ZERO, end, own_end.plus(1)];
-            for start in starts.into_iter().filter(|_| state.known.may_report) {
+            for start in starts.into_iter().filter(|_| state.known.compares_logs) {
                 respond(state, all, FetchOutcome::Shorter(ShorterLog { start, kept }));
             }
         }

@@ -24,8 +24,8 @@ pub(super) fn position(step: &Step<'_>) -> Verdict {
     let (offset, log_start) = (log.end(), log.start());
     let last_epoch = LeaderEpoch(part_below(log, offset).epoch);
     let now = FetchPosition { leader_epoch: known.epoch(), offset, last_epoch, log_start };
-    // Older leaders do not need a new start.
-    let is_old = !known.may_report && step.before.known.fetch == known.fetch;
+    // Kafka's leaders do not need a new start.
+    let is_old = !known.compares_logs && step.before.known.fetch == known.fetch;
     let is_right =
         sent == now || (is_old && (sent.leader_epoch, sent.offset) == (known.epoch(), offset));
     ensure(is_right, "its fetch does not describe its log")?;
@@ -65,7 +65,7 @@ pub(super) fn responses(step: &Step<'_>) -> Verdict {
         _ => None,
     });
     let known = &before.known;
-    let due = expected.objects.map(|it| (known.leader(), known.may_report.then_some(it)));
+    let due = expected.objects.map(|it| (known.leader(), known.compares_logs.then_some(it)));
     ensure(protest == due, "it does not object exactly when records would be lost")
 }
 
@@ -159,7 +159,7 @@ impl Reaction<'_> {
 
     /// D3: whether it refuses to give up the records from `at` on.
     fn defends(&self, at: Offset) -> bool {
-        at < self.committed && (self.known.may_report || self.known.is_in_isr(ME))
+        at < self.committed && (self.known.compares_logs || self.known.is_in_isr(ME))
     }
 
     fn object(&mut self, at: Offset, log_start: Option<Offset>) {

@@ -27,7 +27,7 @@ pub(super) struct Known {
     /// The latest metadata that the replica has got.
     pub view: View,
     pub is_removed: bool,
-    pub may_report: bool,
+    pub compares_logs: bool,
     pub is_damaged: bool,
     /// A leader has accepted its log (D3).
     pub is_confirmed: bool,
@@ -103,7 +103,7 @@ pub(super) fn part_below(log: &SmallLog, end: Offset) -> EpochEnd {
 }
 
 impl Known {
-    pub(super) fn new() -> Known {
+    pub(super) fn new(compares_logs: bool) -> Known {
         let (leader_epoch, partition_epoch) = (LeaderEpoch::UNKNOWN, PartitionEpoch(-1));
         let partition = Partition { leader_epoch, partition_epoch, ..Partition::default() };
         Known {
@@ -114,7 +114,7 @@ impl Known {
                 flush_before_ack: false,
             },
             is_removed: false,
-            may_report: false,
+            compares_logs,
             is_damaged: false,
             is_confirmed: false,
             resigned_for: None,
@@ -226,7 +226,7 @@ impl Known {
             Event::Fetched { leader, answer } if self.awaits(*leader, answer) => {
                 let has_records = matches!(answer.outcome, FetchOutcome::Records { .. });
                 let is_accepted = has_records && !effects.contains(&Effect::StopFetching);
-                self.is_confirmed |= is_accepted && self.may_report;
+                self.is_confirmed |= is_accepted && self.compares_logs;
             }
             &Event::AlterPartitionResponse { leader_epoch, partition_epoch, answer } => {
                 if let Proposal::Open(open) = self.term.proposal
@@ -243,10 +243,9 @@ impl Known {
             Event::Flushed(end) => self.is_flushing &= *end < log.end(),
             Event::StartMoved(_) => {
                 let fetches = self.term.followers.iter_mut().flat_map(|it| &mut it.accepted);
-                fetches.for_each(|fetch| fetch.has_start = !self.may_report);
+                fetches.for_each(|fetch| fetch.has_start = !self.compares_logs);
             }
             Event::ReplicaRemoved => self.is_removed = true,
-            Event::MayReport => self.may_report = true,
             Event::Damaged(is_damaged) => self.is_damaged = *is_damaged,
             _ => {}
         }
@@ -258,7 +257,7 @@ impl Known {
         if new.leader_epoch < old.leader_epoch || new.partition_epoch < old.partition_epoch {
             self.view.partition = old;
         } else if new.leader_epoch > old.leader_epoch {
-            let is_unproven = self.may_report && (new.recovering || !self.is_confirmed);
+            let is_unproven = self.compares_logs && (new.recovering || !self.is_confirmed);
             let unproven = is_unproven.then(|| (part_below(log, log.end()), !new.recovering));
             self.term = Term { start: log.end(), unproven, ..Term::default() };
             self.resigned_for = None;
@@ -278,7 +277,7 @@ impl Known {
         if offset >= follower.accepted.map_or(leader_end, |last| last.leader_end) {
             (follower.has_caught_up, follower.is_late) = (is_timed, false);
         }
-        let has_start = log_start >= log.start() || !self.may_report;
+        let has_start = log_start >= log.start() || !self.compares_logs;
         let broker_epoch = fetch.broker_epoch;
         follower.accepted = Some(AcceptedFetch { offset, broker_epoch, has_start, leader_end });
     }

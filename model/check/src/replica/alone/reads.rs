@@ -72,14 +72,14 @@ fn administrator(state: &State) -> Verdict {
     }
     let deletes_committed = replica.deletable(None) == replica.deletable(Some(committed));
     ensure(deletes_committed, "DeleteRecords without an offset ends elsewhere")?;
-    ensure(replica.may_report() == known.may_report, "its broker gets another format level")?;
     ensure(replica.decides_retention() == known.leads(), "not just the leader applies retention")?;
     let partition = &known.view.partition;
     let lacks_start = |node| {
         (known.is_in_maximal_isr(node) || partition.elr.contains(&node))
             && !known.follower(node).accepted.is_some_and(|fetch| fetch.has_start)
     };
-    let is_confirmed = known.leads() && !(known.may_report && OTHERS.into_iter().any(lacks_start));
+    let is_confirmed =
+        known.leads() && !(known.compares_logs && OTHERS.into_iter().any(lacks_start));
     ensure(replica.is_start_replicated() == is_confirmed, "a deletion is confirmed wrongly")?;
     let is_short = partition.isr.len() < partition.replicas.len();
     let expected = (known.leads() && is_short, known.leads() && !known.has_min_isr());

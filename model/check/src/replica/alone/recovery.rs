@@ -67,10 +67,6 @@ pub(super) fn reports(step: &Step<'_>) -> Verdict {
     let report =
         |finding| LogReport { id: Default::default(), leader_epoch: known.epoch(), finding };
     let due = finding(step.after).map(|it| Effect::Report(report(it)));
-    // A view follows this event.
-    if *step.event == Event::MayReport {
-        return Ok(());
-    }
     ensure(known.runs(Timer::Report) == due.is_some(), "the timer of the report is wrong")?;
     let is_new = finding(step.before) != finding(step.after) || step.has_new_leader_epoch();
     let is_sent = step.effects.iter().any(|it| matches!(it, Effect::Report(_)));
@@ -85,7 +81,7 @@ fn finding(State { known, log, .. }: &State) -> Option<Finding> {
         (known.is_in_isr(node) || partition.elr.contains(&node))
             && known.active_epoch(node).is_some()
     };
-    if !known.may_report || !partition.replicas.contains(&ME) {
+    if !known.compares_logs || !partition.replicas.contains(&ME) {
         None
     } else if let Some((holder, epoch)) = known.resigned_for {
         Some(Finding::Lacks { holder, epoch })

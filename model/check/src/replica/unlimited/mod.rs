@@ -91,7 +91,7 @@ const WITNESSES: &[Witness<UnlimitedModel>] = &[
 /// Two records, and any number of power failures.
 const TWO_RECORDS: UnlimitedModel = UnlimitedModel {
     name: "replica-unlimited",
-    rules: Mutated(None),
+    rules: Mutated::SHIPPED,
     records: 2,
     flush: true,
     lost_disks: 0,

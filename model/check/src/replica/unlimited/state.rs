@@ -7,7 +7,6 @@ use std::rc::Rc;
 
 use kraft_model::inline::InlineVec;
 use kraft_model::log::Log;
-use kraft_model::metadata::FormatLevel;
 use kraft_model::replica::small_log::SmallBatch;
 use kraft_model::replica::{Effect, Effects, Event, Timer};
 use kraft_model::{ErrorCode, NodeId, Offset};
@@ -92,7 +91,7 @@ impl State {
         let broker = |index| Shared::new(Part::new(Broker::new(index, model.rules)));
         let mut state = State {
             brokers: std::array::from_fn(broker),
-            controller: Shared::new(Part::new(Controller::new(FormatLevel::NEWEST))),
+            controller: Shared::new(Part::new(Controller::new())),
             committed: InlineVec::new(),
             has_read_two_records: false,
             appended: 0,
@@ -208,9 +207,6 @@ fn handle(model: &UnlimitedModel, index: usize, broker: &mut Broker, input: Inpu
     match input {
         Input::Event(event) => replica.step(log, event, &mut effects),
         Input::Metadata(controller) => {
-            if let Some(upgrade) = replica.upgrade_to(FormatLevel::NEWEST) {
-                replica.step(log, upgrade, &mut effects);
-            }
             replica.step(log, Event::View(Box::new(controller.view(model.flush))), &mut effects);
         }
         Input::Flush => {

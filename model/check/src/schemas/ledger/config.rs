@@ -18,7 +18,7 @@ use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 
 pub(super) const VERSIONS: LedgerModel = LedgerModel {
     name: "schemas-versions",
-    rules: Mutated(None),
+    rules: Mutated::SHIPPED,
     prelude: &[configure(Order, FULL), force(Order, ReadWrite), configure(Home, NORMALIZE)],
     steps: &[
         register(Order, A),

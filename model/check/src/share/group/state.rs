@@ -19,7 +19,7 @@ pub struct MembersModel {
     pub changes: u8,
 }
 
-pub const MEMBERS: MembersModel = MembersModel { rules: Mutated(None), changes: 4 };
+pub const MEMBERS: MembersModel = MembersModel { rules: Mutated::SHIPPED, changes: 4 };
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct State {

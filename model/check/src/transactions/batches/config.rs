@@ -31,7 +31,7 @@ pub(super) struct BatchesModel {
 /// One producer with plain batches, transactions and markers in the last epochs.
 pub(super) const EPOCHS: BatchesModel = BatchesModel {
     name: "transactions-batches",
-    rules: Mutated(None),
+    rules: Mutated::SHIPPED,
     producers: 1,
     first: (i16::MAX - 2, 0),
     records: 1,

@@ -16,7 +16,7 @@ pub(super) struct ForgottenModel {
 
 pub(super) const FORGOTTEN: ForgottenModel = ForgottenModel {
     name: "transactions-forgotten",
-    rules: Mutated(None),
+    rules: Mutated::SHIPPED,
     first: 2,
     batches: 3,
     transactions: 2,

@@ -55,7 +55,7 @@ const NOTHING: Budget = Budget { requests: 0, starts: 0, clocks: 0, refusals: 0,
 /// The transactions of two ids have a partition in common.
 pub(super) const TWO_IDS: IdsModel = IdsModel {
     name: "transactions-ids",
-    rules: Mutated(None),
+    rules: Mutated::SHIPPED,
     ids: 2,
     partitions: 1,
     epoch: Some(0),

@@ -14,7 +14,7 @@ pub(super) struct MirrorModel {
 
 pub(super) const MIRROR: MirrorModel = MirrorModel {
     name: "mirror",
-    rules: Mutated(None),
+    rules: Mutated::SHIPPED,
     elections: 2,
     late_requests: 1,
     counts_from_zero: false,

@@ -63,7 +63,7 @@ const NOTHING: Budget = Budget {
 /// Transactions with records and offsets, a new owner, and new coordinators.
 pub(super) const PAIR: PairModel = PairModel {
     name: "transactions-pair",
-    rules: Mutated(None),
+    rules: Mutated::SHIPPED,
     versions: [Two, One],
     keys: &[("g", 0)],
     marks_at_once: false,

@@ -11,7 +11,7 @@ use crate::collect::CollectByInsert;
 use crate::metadata::balancing::write_ids;
 use crate::metadata::config::{BALANCER_BROKERS, BALANCER_MOVES};
 use crate::metadata::{
-    AutoMove, AutoMoves, BalancerSettings, Brokers, ConfigRecord, FormatLevel, Image, Partition,
+    AutoMove, AutoMoves, BalancerSettings, Brokers, ConfigRecord, Image, Partition,
     ReassignPartition, Record, ReportSpace, ResourceKind, Response,
 };
 use crate::{Bug, ErrorCode, NodeId, Offset, Rules, TopicPartition};
@@ -102,9 +102,6 @@ impl Balancer {
         image: &Image,
         settings: BalancerSettings,
     ) -> Vec<Record> {
-        if image.format_level() < FormatLevel::BALANCER {
-            return Vec::new();
-        }
         let (hosts, mut moves) = (hosts(image), image.auto_moves());
         self.count_check(image, &hosts, settings);
         let mut known = image.known_brokers().unwrap_or_else(|| Vec::from_iter(hosts));

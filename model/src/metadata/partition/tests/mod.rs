@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 
 use crate::inline::Nodes;
 use crate::metadata::Partition;
-use crate::{BrokerEpoch, Bug, NodeId, Rules, Shipped, TopicPartition};
+use crate::{BrokerEpoch, Bug, EpochEnd, NodeId, Offset, Rules, Shipped, TopicPartition};
 
-use super::{Brokers, Cause, Election, Policy, change};
+use super::{Brokers, Cause, Election, LogEnd, Policy, change};
 
 const SAFE: Policy = Policy { min_isr: 2, unclean: false };
 
@@ -24,6 +24,11 @@ impl Brokers for BrokerStates {
 
     fn epoch(&self, broker: NodeId) -> Option<BrokerEpoch> {
         self.0.contains_key(&broker).then_some(BrokerEpoch(i64::from(broker.0)))
+    }
+
+    /// Broker 3 has the longest log.
+    fn log_end(&self, _: TopicPartition, broker: NodeId) -> LogEnd {
+        LogEnd::Known(EpochEnd { epoch: 0, end: Offset(i64::from(broker.0 == 3)) })
     }
 }
 
@@ -150,7 +155,7 @@ fn an_unclean_restart_leaves_isr_and_elr() {
     let mut scenario = scenario(&[1, 2, 3]);
     scenario.fence(3).fence(2).unclean_restart(2).is(Some(1), &[1], &[], &[]);
     scenario.unclean_restart(1).is(Some(1), &[1], &[], &[]);
-    assert!(scenario.partition.recovering, "the last known leader is elected as unclean");
+    assert!(scenario.partition.recovering, "the first of two equal logs is elected as unclean");
 }
 
 #[test]
@@ -160,7 +165,7 @@ fn with_this_bug_an_unclean_replica_stays_eligible() {
 }
 
 #[test]
-fn after_all_brokers_were_killed_the_last_leader_is_elected_in_any_order_of_restart() {
+fn after_all_brokers_were_killed_the_longest_log_is_elected_in_any_order_of_restart() {
     for order in [[1, 2, 3], [1, 3, 2], [2, 1, 3], [2, 3, 1], [3, 1, 2], [3, 2, 1]] {
         let mut scenario = scenario(&[1, 2, 3]);
         scenario.fence(1).fence(2).fence(3).is(None, &[], &[2, 3], &[3]);
@@ -173,7 +178,7 @@ fn after_all_brokers_were_killed_the_last_leader_is_elected_in_any_order_of_rest
 }
 
 #[test]
-fn without_eligible_replicas_only_the_last_known_leader_is_elected() {
+fn without_eligible_replicas_an_election_waits_for_the_last_known_leader() {
     for missing in [1, 2, 3] {
         for order in [[1, 2, 3], [1, 3, 2], [2, 1, 3], [2, 3, 1], [3, 1, 2], [3, 2, 1]] {
             let mut scenario = scenario(&[1, 2, 3]);

@@ -63,7 +63,7 @@ impl Core {
         let me = self.me();
         let Some(slot) = self.slots.get_mut(&id) else { return };
         let Partition { isr, leader_epoch, .. } = slot.partition;
-        if !slot.replica.may_report() || isr.len() < 2 || !isr.contains(&me) {
+        if isr.len() < 2 || !isr.contains(&me) {
             return;
         }
         if slot.replica.is_leader() {

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use kraft_config::FlushPolicy;
-use kraft_model::metadata::FormatLevel;
 use kraft_model::replica::{Event, Replica, Start, View};
 use kraft_model::{Offset, Shipped, TopicPartition};
 use kraft_storage::{FoundLog, LogManager, OpenError, Stray};
@@ -33,6 +32,7 @@ impl Core {
         mut found: Option<FoundLog>,
     ) {
         let ChangedPartition { id, topic, settings, view } = present;
+        let is_new = !self.slots.contains_key(&id);
         while !self.slots.contains_key(&id)
             && let Err(error) = self.create(id, Arc::clone(&topic), &settings, found.take())
         {
@@ -51,19 +51,8 @@ impl Core {
         let before = Gauges::of(slot);
         slot.partition = view.partition;
 
-        if self.image.format_level() >= FormatLevel::PEER_LOGINS {
-            slot.log.allow_purge_points();
-        }
-        if let Some(upgrade) = slot.replica.upgrade_to(self.image.format_level()) {
-            slot.log.allow_repairs();
-            let holes = slot.log.holes();
-            add(&self.metrics.damage_found, holes.len());
-            self.step(id, upgrade);
-            if !holes.is_empty() {
-                // An operator may have put the segment back.
-                holes.iter().for_each(|hole| self.notify(Notice::Suspect(id, hole.from..hole.to)));
-                self.want_repair(id, None);
-            }
+        if is_new {
+            self.repair_found_holes(id);
         }
         if let Some(is_mirror) = mirrors {
             self.step(id, Event::Mirrors(is_mirror));
@@ -71,6 +60,16 @@ impl Core {
         self.step(id, Event::View(view));
         self.count(id, before);
         self.notify(Notice::Applied(id));
+    }
+
+    fn repair_found_holes(&mut self, id: TopicPartition) {
+        let holes = self.slots.get(&id).map(|slot| slot.log.holes()).unwrap_or_default();
+        add(&self.metrics.damage_found, holes.len());
+        if !holes.is_empty() {
+            // An operator may have put the segment back.
+            holes.iter().for_each(|hole| self.notify(Notice::Suspect(id, hole.from..hole.to)));
+            self.want_repair(id, None);
+        }
     }
 
     /// D3: the follower's log is kept under another name, and an empty one takes its place.
@@ -125,8 +124,7 @@ impl Core {
         };
         let FoundLog { mut log, high_watermark, producers, ending, directory, .. } = found;
         self.outside.aging.date_records(id, &mut log);
-        if self.image.format_level() >= FormatLevel::REPAIRS
-            && let Some(partition) = self.image.partition(id)
+        if let Some(partition) = self.image.partition(id)
             && let Some(at) = log.doubt_epoch_above(partition.leader_epoch, high_watermark)
         {
             self.notify(Notice::Suspect(id, at..at.plus(1)));

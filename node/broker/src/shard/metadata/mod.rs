@@ -13,7 +13,6 @@ use std::time::{Duration, Instant};
 use kraft_base::limits::SLICE_PAUSE;
 use kraft_config::FlushPolicy;
 use kraft_model::collect::CollectByInsert;
-use kraft_model::metadata::FormatLevel;
 use kraft_model::{TopicId, TopicPartition};
 use kraft_storage::{FoundLog, Stray};
 
@@ -95,9 +94,6 @@ impl Metadata {
         let ShardDelta { image, present, gone, has_skipped } = publication;
         core.image = image;
         core.live = LiveSettings::of(&core.image, &core.config);
-        if core.image.format_level() >= FormatLevel::REPAIRS {
-            core.disks.allow_repairs();
-        }
         let backlog = &mut self.backlog;
         backlog.settings = None;
         for id in gone {

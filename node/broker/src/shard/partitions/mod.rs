@@ -19,7 +19,7 @@ use kraft_base::cluster_clock::ClusterClock;
 use kraft_base::limits::{FILE_RANGES, SEARCHES, UNPROVED_FRAME};
 use kraft_base::trace::{Recorder, TraceError};
 use kraft_config::NodeConfig;
-use kraft_model::metadata::{FormatLevel, Image, Inventory};
+use kraft_model::metadata::{Image, Inventory};
 use kraft_model::time::Time;
 use kraft_model::{BrokerEpoch, NodeId, Offset, Shipped, TopicPartition};
 use kraft_peer::cbor;
@@ -105,23 +105,9 @@ impl Partitions {
         outside: Dependencies,
         threads: ShardThreads,
     ) -> Result<Partitions, StartError> {
-        Partitions::start_at(FormatLevel::TOPICS, config, directories, outside, threads).await
-    }
-
-    /// As [`Partitions::start`], for directories of this format level.
-    pub async fn start_at(
-        level: FormatLevel,
-        config: Arc<NodeConfig>,
-        directories: Vec<DirectoryState>,
-        outside: Dependencies,
-        threads: ShardThreads,
-    ) -> Result<Partitions, StartError> {
         let ShardThreads { threads, shards, pool, router } = threads;
         let count = shards.len();
         let disks = Arc::new(LogManager::new(directories, config.open_files, background)?);
-        if level >= FormatLevel::REPAIRS {
-            disks.allow_repairs();
-        }
         let (broker, metadata) = (outside.broker, config.metadata_log_dir.clone());
         let survivor =
             Survivor { broker, disks: Arc::clone(&disks), shards: shards.clone(), metadata };

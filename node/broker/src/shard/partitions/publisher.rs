@@ -27,10 +27,7 @@ impl Publisher {
         shard_of: impl Fn(TopicPartition) -> usize,
     ) -> Vec<(usize, ShardDelta)> {
         let last = std::mem::replace(&mut self.last, Arc::clone(&image));
-        let Changes { brokers, mut present, gone } = image.changes_since(&last, self.me);
-        if image.format_level() != last.format_level() {
-            present = image.changes_since(&Image::default(), self.me).present;
-        }
+        let Changes { brokers, present, gone } = image.changes_since(&last, self.me);
         let mut parts: BTreeMap<usize, ShardDelta> = BTreeMap::new();
         let new_part = || ShardDelta {
             image: Arc::clone(&image),

@@ -150,7 +150,7 @@ impl Repairs {
             return;
         };
         let mut holes = slot.log.holes();
-        holes.retain(|hole| hole.to > wanted.from && slot.replica.may_report());
+        holes.retain(|hole| hole.to > wanted.from);
         let first = holes.first().map(|hole| hole.from.max(wanted.from));
         let Some(offset) = wanted.flawed.take().or(first) else { return self.end_pass(core, id) };
         let end = slot.log.segment_end(offset);
@@ -316,10 +316,7 @@ impl Repairs {
         };
         let peer_may_have_records = std::mem::take(&mut wanted.peer_may_have_records);
         wanted.repair_expected &= peer_may_have_records;
-        if !peer_may_have_records
-            && slot.replica.may_report()
-            && !std::mem::replace(&mut wanted.is_reported, true)
-        {
+        if !peer_may_have_records && !std::mem::replace(&mut wanted.is_reported, true) {
             error!(
                 log = %dir.display(), from = %hole.from, to = %hole.to,
                 "no replica has these damaged records, so consumers stop before them. Restore the segment from a \

@@ -180,14 +180,11 @@ fn note_findings(core: &mut Core, id: TopicPartition, findings: Findings) {
         warn!(%log, %base, "{what}; it is written again");
     }
     for hole in &holes {
-        let next = match slot.replica.may_report() {
-            true if slot.log.is_outdated(hole.from) => {
+        let next = match slot.log.is_outdated(hole.from) {
+            true => {
                 "their segment is not the one that compaction has written, so it is fetched again"
             }
-            true => "they are fetched again if another replica has them",
-            false => {
-                "raise the format level with 'kraft features upgrade', so that they are repaired"
-            }
+            false => "they are fetched again if another replica has them",
         };
         error!(%log, from = %hole.from, to = %hole.to, "records are damaged; {next}");
     }

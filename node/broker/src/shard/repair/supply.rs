@@ -1,7 +1,6 @@
 //! Sends records to another replica that has a hole (D9).
 
 use kraft_model::cleaner::{PurgePoint, PurgedLog};
-use kraft_model::metadata::FormatLevel;
 use kraft_model::{NodeId, Offset, TopicPartition};
 use kraft_peer::{Message, Repair, Supply};
 use kraft_records::Records;
@@ -57,7 +56,7 @@ fn introduce_supply(core: &Core, peer: NodeId, id: TopicPartition, from: Offset,
         core.send_repair(peer, id, Repair::Purged(log.purge_point));
     }
     let cleaned = log.purge_point.max(PurgePoint(log.clean_point));
-    if from < cleaned.0 && core.image.format_level() >= FormatLevel::PEER_LOGINS {
+    if from < cleaned.0 {
         core.send_repair(peer, id, Repair::Cleaned(cleaned));
     }
 }

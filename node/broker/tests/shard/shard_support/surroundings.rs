@@ -34,6 +34,7 @@ impl Peers for Wire {
             }
             Message::ReplicaFetched(answer) => to.fetched(self.from, answer),
             Message::CleanPoints(points) => to.clean_points(self.from, points),
+            Message::Repair { id, repair } => to.repair(self.from, id, repair),
             other => panic!("partitions do not send {other:?}"),
         }
         Ok(())

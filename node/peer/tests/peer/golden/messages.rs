@@ -132,7 +132,7 @@ fn records() -> Vec<(&'static str, Record)> {
                 value: Some("cluster/topic".to_owned()),
             }),
         ),
-        ("format-level", FormatLevel::FEATURES.record()),
+        ("format-level", FormatLevel(3).record()),
         (
             "transaction-version",
             Record::FeatureLevel { name: "transaction.version".to_owned(), level: 1 },
@@ -386,7 +386,7 @@ fn messages() -> Vec<(String, Message)> {
 fn the_encoding_of_records_has_not_changed() {
     for (name, record) in records() {
         let bytes = record::encode(&record).expect("a record of ours");
-        golden(record.level(), "records", name, &bytes);
+        golden("records", name, &bytes);
         assert_eq!(record::decode(&bytes).expect(name), record, "{name}");
     }
 }
@@ -395,7 +395,7 @@ fn the_encoding_of_records_has_not_changed() {
 fn the_encoding_of_messages_has_not_changed() {
     for (name, message) in messages() {
         let bytes = encode_message(message.clone()).expect("a message of ours");
-        golden(message.level(), "messages", &name, &bytes);
+        golden("messages", &name, &bytes);
         assert_eq!(decode_frame(&bytes).expect(&name), message, "{name}");
     }
 }

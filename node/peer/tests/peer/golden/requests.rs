@@ -9,10 +9,10 @@ use kraft_model::access::{
 use kraft_model::inline::Nodes;
 use kraft_model::metadata::{
     AlterPartition, AlterUsers, BrokerHeartbeat, BrokerRegistration, ConfigChange, ConfigOp,
-    CreatePartitions, ElectLeaders, ElectionType, Endpoint, FeatureUpdate, Finding, FormatLevel,
-    HeartbeatReply, Inventory, IsrProposal, LogReport, LogSize, NewTopic, OfClient,
-    ReassignPartition, Refusal, ReportLogs, ReportSpace, Request, ResourceKind, Response,
-    ScramCredential, ScramMechanism, SecurityProtocol, TopicCreated, TopicRef, UserChange,
+    CreatePartitions, ElectLeaders, ElectionType, Endpoint, FeatureUpdate, Finding, HeartbeatReply,
+    Inventory, IsrProposal, LogReport, LogSize, NewTopic, OfClient, ReassignPartition, Refusal,
+    ReportLogs, ReportSpace, Request, ResourceKind, Response, ScramCredential, ScramMechanism,
+    SecurityProtocol, TopicCreated, TopicRef, UserChange,
 };
 use kraft_model::quota::{Entity, Name, QuotaChange, QuotaKind};
 use kraft_model::raft::CommitPoint;
@@ -253,7 +253,7 @@ fn responses() -> Vec<(&'static str, Response)> {
 
 fn check(folder: &str, name: &str, message: Message) {
     let bytes = encode_message(message.clone()).expect("a message of ours");
-    golden(message.level(), folder, name, &bytes);
+    golden(folder, name, &bytes);
     assert_eq!(decode_frame(&bytes).expect(name), message, "{name}");
 }
 
@@ -287,7 +287,7 @@ fn the_encoding_of_a_login_has_not_changed() {
     let login =
         LoginMessage { mechanism: "PLAIN".to_owned(), message: Secret::new("\0ann\0tulip") };
     let bytes = cbor::encode(&login).expect("plain types");
-    golden(FormatLevel::PEER_LOGINS, "handshake", "login", &bytes);
+    golden("handshake", "login", &bytes);
     assert_eq!(cbor::decode::<LoginMessage>(&bytes).expect("what was written"), login);
 }
 
@@ -308,10 +308,10 @@ fn the_encoding_of_a_hello_has_not_changed() {
         commit_point: None,
     };
     let bytes = cbor::encode(&hello).expect("plain types");
-    golden(FormatLevel::GROUPS, "handshake", "hello", &bytes);
+    golden("handshake", "hello", &bytes);
     assert_eq!(cbor::decode::<Hello>(&bytes).expect("what was written"), hello);
     let hello = Hello { commit_point: Some(COMMIT_POINT), ..hello };
     let bytes = cbor::encode(&hello).expect("plain types");
-    golden(FormatLevel::COMMIT_POINTS, "handshake", "hello", &bytes);
+    golden("handshake", "hello-with-commit-point", &bytes);
     assert_eq!(cbor::decode::<Hello>(&bytes).expect("what was written"), hello);
 }

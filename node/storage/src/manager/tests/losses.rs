@@ -34,12 +34,18 @@ fn a_log_that_lacks_committed_records_is_damaged_until_the_controller_knows() {
         // Between two batches, so that no batch is incomplete.
         file.set_len(file.metadata().expect("its size").len() / 2).expect("it is cut");
     };
+    let lose_the_copy =
+        |log: &Path| fs::remove_file(log.with_file_name(".kraft_checkpoint")).expect("a file");
     let losses: [&dyn Fn(&Path); 5] = [
         &half,
         &|log| fs::remove_file(segment(log)).expect("a segment"),
         &|log| fs::remove_dir_all(log).expect("a log"),
-        &|log| fs::write(log.join("partition.metadata"), "").expect("a file"),
         &|log| {
+            lose_the_copy(log);
+            fs::write(log.join("partition.metadata"), "").expect("a file");
+        },
+        &|log| {
+            lose_the_copy(log);
             fs::remove_file(log.with_file_name("recovery-point-offset-checkpoint")).expect("a file")
         },
     ];
@@ -97,7 +103,24 @@ fn only_segments_that_retention_has_renamed_explain_a_missing_first_one() {
             fs::write(next, batch(6, 1, &[b"a"]).bytes).expect("a segment");
         });
         assert_eq!(opened.logs[0].1.log.start(), start, "{suffix}");
-        assert_eq!(opened.is_damaged, start < SIX, "{suffix}");
+        assert_eq!(opened.logs[0].1.log.has_holes(), start < SIX, "{suffix}");
+    }
+}
+
+#[test]
+fn a_log_that_is_younger_than_the_checkpoints_begins_at_zero_unless_its_release_noted_no_starts() {
+    for is_of_early_release in [false, true] {
+        let home = tempfile::tempdir().expect("a temporary directory");
+        drop(create(&running(home.path()), 1));
+        let log = home.path().join("t-0");
+        fs::remove_file(segment(&log)).expect("a segment");
+        fs::write(log.join("00000000000000000006.log"), batch(6, 1, &[b"a"]).bytes)
+            .expect("a segment");
+        if is_of_early_release {
+            fs::remove_file(home.path().join(".kraft_checkpoint")).expect("it was written");
+        }
+        let (_, opened) = open(home.path(), true);
+        assert_eq!(opened.logs[0].1.log.has_holes(), !is_of_early_release);
     }
 }
 
@@ -222,7 +245,6 @@ fn checkpoints_of_another_disk_do_not_apply_to_a_new_log() {
     let homes = [(); 2].map(|()| tempfile::tempdir().expect("a temporary directory"));
     homes.iter().for_each(|home| drop(disks(home.path(), true)));
     let (both, _) = on_both(&homes);
-    both.allow_repairs();
     both.losses_are_known().expect("the checkpoints are written");
     let old = create(&both, 1);
     both.checkpoint(vec![mark(&old, 1, SIX)]).expect("it is written");

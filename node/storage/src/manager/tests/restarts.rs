@@ -20,8 +20,7 @@ impl Writer {
     fn new() -> Writer {
         let home = tempfile::tempdir().expect("a temporary directory");
         let disks = with_repairs(home.path(), false).0;
-        let mut found = new(&disks, 1, LogConfig::default());
-        found.log.allow_repairs();
+        let found = new(&disks, 1, LogConfig::default());
         Writer { home, disks, found }
     }
 
@@ -239,7 +238,6 @@ fn reads_and_checks_find_damage_below_the_resume_point() {
 fn a_resume_point_is_void_after_a_power_failure() {
     let writer = Writer::after(40);
     let disks = disks(writer.home.path(), false);
-    disks.allow_repairs();
     let (_, work) = count(|| disks.open_all(LogConfig::default(), 1).expect("it opens"));
     assert!(work.read >= writer.found.log.size());
     assert!(entries(&writer.found.log.dir(), ".snapshot").is_empty());
