@@ -21,13 +21,13 @@ use crate::node::{self, NodeArgs};
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    #[command(alias = "start")]
+    #[command(visible_alias = "start")]
     Up(up::UpArgs),
     Run(run::RunArgs),
     Compose(compose::ComposeArgs),
-    #[command(alias = "ps")]
+    #[command(visible_alias = "ps")]
     Status(status::StatusArgs),
-    #[command(alias = "stop")]
+    #[command(visible_alias = "stop")]
     Down(down::DownArgs),
     Add(scale::AddArgs),
     Remove(scale::RemoveArgs),
@@ -75,32 +75,32 @@ pub enum Command {
     Node(NodeArgs),
     Storage(storage::StorageArgs),
     Clusters(clusters::ClustersArgs),
-    #[command(alias = "topic")]
+    #[command(visible_alias = "topic")]
     Topics(topics::TopicsArgs),
-    #[command(alias = "partition")]
+    #[command(visible_alias = "partition")]
     Partitions(partitions::PartitionsArgs),
     Balance(balance::BalanceArgs),
     Health(health::HealthArgs),
-    #[command(alias = "group")]
+    #[command(visible_alias = "group")]
     Groups(groups::GroupsArgs),
     Transactions(transactions::TransactionsArgs),
     Quorum(quorum::QuorumArgs),
-    #[command(alias = "broker")]
+    #[command(visible_alias = "broker")]
     Brokers(brokers::BrokersArgs),
-    #[command(alias = "config")]
+    #[command(visible_alias = "config")]
     Configs(configs::ConfigsArgs),
-    #[command(alias = "acl")]
+    #[command(visible_alias = "acl")]
     Acls(acls::AclsArgs),
-    #[command(alias = "user")]
+    #[command(visible_alias = "user")]
     Users(users::UsersArgs),
-    #[command(alias = "quota")]
+    #[command(visible_alias = "quota")]
     Quotas(quotas::QuotasArgs),
-    #[command(alias = "feature")]
+    #[command(visible_alias = "feature")]
     Features(features::FeaturesArgs),
     Produce(produce::ProduceArgs),
-    #[command(alias = "tail")]
+    #[command(visible_alias = "tail")]
     Consume(consume::ConsumeArgs),
-    #[command(alias = "schema")]
+    #[command(visible_alias = "schema")]
     Schemas(schemas::SchemasArgs),
     Log(log_dump::LogArgs),
     Durability(durability::DurabilityArgs),

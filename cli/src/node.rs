@@ -3,10 +3,9 @@
 
 use std::path::PathBuf;
 
+use kraft_config::{FlushPolicy, Sources, is_secret, variable_of_key};
 use kraft_local::configuration::loaded;
 use kraft_local::container;
-use kraft_node::config::{FlushPolicy, Sources, is_secret, variable_of_key};
-use kraft_node::storage;
 use kraft_output::Failure;
 
 use crate::{log, parent, ready};
@@ -63,11 +62,11 @@ pub fn run(args: &NodeArgs) -> Result<(), Failure> {
         container::format_new_directories(&config)?;
     }
     if args.no_fsync || kraft_docker::is_disposable(&config.metadata_log_dir) {
-        kraft_node::storage::fs::skip_syncs();
+        kraft_storage::fs::skip_syncs();
     }
     let is_local = args.supervisor.is_some() || kraft_docker::is_stand_in();
     if is_local && config.flush != FlushPolicy::BeforeAck {
-        kraft_node::storage::fs::trust_drive_cache();
+        kraft_storage::fs::trust_drive_cache();
     }
     config.faults.clone_from(&args.faults);
     let _connection = kraft_docker::enlist(&mut config)?;
@@ -89,13 +88,13 @@ pub fn run(args: &NodeArgs) -> Result<(), Failure> {
     }
     let on_ready = Box::new(move || ready::announce(in_container));
     kraft_node::supervisor::run(config, on_ready).map_err(|failure| {
-        let causes: Vec<_> = storage::causes(&failure).map(ToString::to_string).collect();
+        let causes: Vec<_> = kraft_storage::causes(&failure).map(ToString::to_string).collect();
         tracing::error!(causes = causes.join(": "), "{failure}");
         let mut report = Failure::new(format!("the node stops: {failure}"));
         if !causes.is_empty() {
             report = report.because(causes.join(": "));
         }
-        match storage::advice(&failure) {
+        match kraft_storage::advice(&failure) {
             Some(advice) => report.next(advice),
             None => report,
         }

@@ -9,7 +9,7 @@ use std::os::linux::net::SocketAddrExt;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 
-use kraft_node::config::Redpanda;
+use kraft_config::Redpanda;
 use kraft_output as output;
 
 /// The lines of Kafka's log for which tests and scripts wait, Testcontainers among them.

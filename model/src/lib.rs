@@ -21,7 +21,6 @@ pub mod balance;
 pub mod broker;
 pub mod cleaner;
 mod codec;
-#[doc(hidden)]
 pub mod collect;
 pub mod coordinator;
 mod digest;
@@ -52,7 +51,6 @@ pub mod time;
 pub mod trace;
 mod traced;
 pub mod transaction;
-#[doc(hidden)]
 pub mod variants;
 
 pub use error::ErrorCode;

@@ -10,13 +10,10 @@
 //! ```
 //!
 //! Each crate uses only those below it. None decides a rule of the protocol: they collect events, step the machines of
-//! `kraft-model`, and run their effects. Start with [`supervisor`]. The other modules re-export the lower crates.
+//! `kraft-model`, and run their effects. Start with [`supervisor`].
 
 #![warn(unreachable_pub)]
 
 pub mod monitoring;
-mod reexports;
 mod routing;
 pub mod supervisor;
-
-pub use reexports::*;

@@ -4,15 +4,15 @@ use std::path::Path;
 use std::sync::mpsc;
 use std::time::Duration;
 
+use kraft_config::NodeConfig;
 use kraft_model::log::Log;
 use kraft_model::metadata::{Partition, PartitionRecord, Record};
 use kraft_model::raft::RaftLog;
 use kraft_model::{ClusterId, Epoch, NodeId, Offset, TopicId, TopicPartition};
-use kraft_node::config::NodeConfig;
-use kraft_node::peer::record::encode;
-use kraft_node::storage::{LogConfig, METADATA_LOG, MetadataLog, format};
 use kraft_node::supervisor::run;
+use kraft_peer::record::encode;
 use kraft_records::Records;
+use kraft_storage::{LogConfig, METADATA_LOG, MetadataLog, format};
 
 const ME: NodeId = NodeId(1);
 

@@ -6,11 +6,11 @@ use std::time::Duration;
 use std::{env, thread};
 
 use actix::System;
+use kraft_config::NodeConfig;
 use kraft_model::{ClusterId, DirectoryId, NodeId};
-use kraft_node::config::NodeConfig;
-use kraft_node::descriptors::Descriptors;
-use kraft_node::storage::{MetaProperties, format_voter};
 use kraft_node::supervisor::{self, NodeError, Threads, live};
+use kraft_storage::descriptors::Descriptors;
+use kraft_storage::{MetaProperties, format_voter};
 use tokio::sync::mpsc::unbounded_channel;
 use tokio::time::timeout;
 

@@ -8,7 +8,6 @@ use proto_kafka::messages::ApiVersionsResponse;
 
 /// The cluster's id, and what one of its brokers offers. During an upgrade the others may differ.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Introduction {
     pub cluster_id: Option<String>,
     /// The last version of each API, by its key.

@@ -44,7 +44,6 @@ mod fake;
 mod fields;
 pub mod frame;
 mod group;
-#[doc(hidden)]
 pub mod guard;
 mod introduction;
 mod login;

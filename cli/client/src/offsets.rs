@@ -28,7 +28,6 @@ pub struct CommitOffset {
 
 /// A place in a log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum OffsetSpec {
     Earliest,
     /// The high watermark.

@@ -32,7 +32,7 @@ pub struct AclsArgs {
 #[derive(Debug, clap::Subcommand)]
 enum AclsCommand {
     /// List the ACLs
-    #[command(alias = "ls")]
+    #[command(visible_alias = "ls")]
     List(Selection),
     /// Allow a user some operations: kraft acls allow ann read --topic orders --group readers
     Allow(New),

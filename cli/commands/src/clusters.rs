@@ -40,7 +40,7 @@ enum ClustersCommand {
     ///
     /// JSON: [{name, bootstrap: [HOST:PORT], protocol, mechanism, schema_registry: [URL], read_only, confirm, file,
     /// cluster_id}]
-    #[command(alias = "ls")]
+    #[command(visible_alias = "ls")]
     List,
     Add(AddArgs),
     /// Connect to a named cluster and to its schema registry, and log in
@@ -57,7 +57,7 @@ enum ClustersCommand {
     /// Delete a profile. The cluster itself is not changed
     ///
     /// JSON: {name, file, dry_run}
-    #[command(alias = "rm")]
+    #[command(visible_alias = "rm")]
     Remove {
         /// The cluster's name
         #[arg(value_name = "NAME")]

@@ -23,7 +23,7 @@ pub struct FeaturesArgs {
 #[derive(Debug, clap::Subcommand)]
 enum FeaturesCommand {
     /// Show each feature's level, the levels that the brokers support, and the brokers of older releases
-    #[command(alias = "list")]
+    #[command(visible_alias = "list")]
     Describe,
     /// Raise features. After a new format level (kraft.format), older releases cannot run the cluster
     Upgrade {

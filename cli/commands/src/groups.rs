@@ -40,7 +40,7 @@ pub struct GroupsArgs {
 #[derive(Debug, clap::Subcommand)]
 enum GroupsCommand {
     /// List the groups with their total lag
-    #[command(alias = "ls")]
+    #[command(visible_alias = "ls")]
     List(View),
     /// Show the offsets, lag and members of groups
     Describe {
@@ -50,7 +50,7 @@ enum GroupsCommand {
         view: View,
     },
     /// Delete groups without members, with their offsets
-    #[command(alias = "rm")]
+    #[command(visible_alias = "rm")]
     Delete {
         /// The ids of the groups
         #[arg(required = true)]
@@ -101,7 +101,7 @@ struct To {
     to_offset: Option<i64>,
     /// To the first record of this time or later: 2026-12-24T01:55+01:00, seconds or milliseconds since 1970, or 1d or
     /// P1D for a day ago
-    #[arg(long, alias = "by-duration", value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
+    #[arg(long, visible_alias = "by-duration", value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
     to_datetime: Option<i64>,
     /// Shift the offsets by this number of records. It can be negative
     #[arg(long, value_name = "N", allow_negative_numbers = true)]

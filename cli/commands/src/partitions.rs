@@ -38,7 +38,7 @@ pub struct PartitionsArgs {
 #[derive(Debug, clap::Subcommand)]
 enum PartitionsCommand {
     /// Show leaders, replicas, sizes and running reassignments
-    #[command(alias = "ls")]
+    #[command(visible_alias = "ls")]
     List(ListArgs),
     /// Reassign partitions, and wait until their replicas have moved: kraft partitions move
     /// orders/0 --to 5,6,7

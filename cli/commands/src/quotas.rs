@@ -24,7 +24,7 @@ pub struct QuotasArgs {
 #[derive(Debug, clap::Subcommand)]
 enum QuotasCommand {
     /// List all quotas, or those of a user, client id or address
-    #[command(alias = "ls")]
+    #[command(visible_alias = "ls")]
     List(Clients),
     /// Set quotas. Each broker allows the whole rate
     Set {

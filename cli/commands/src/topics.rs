@@ -34,7 +34,7 @@ enum TopicsCommand {
     /// Create topics
     Create(CreateArgs),
     /// List all topics
-    #[command(alias = "ls")]
+    #[command(visible_alias = "ls")]
     List {
         /// Include internal topics
         #[arg(long)]
@@ -61,7 +61,7 @@ enum TopicsCommand {
         dry_run: bool,
     },
     /// Delete topics and all their records
-    #[command(alias = "rm")]
+    #[command(visible_alias = "rm")]
     Delete(DeleteArgs),
 }
 

@@ -34,7 +34,7 @@ pub struct TransactionsArgs {
 #[derive(Debug, clap::Subcommand)]
 enum TransactionsCommand {
     /// List transactions that have not ended, the oldest first
-    #[command(alias = "ls")]
+    #[command(visible_alias = "ls")]
     List {
         /// Also list transactional ids without a transaction
         #[arg(long)]

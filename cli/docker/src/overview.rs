@@ -8,9 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::json::Labels;
 use crate::ports::PortMapping;
 
-/// The engine may be of an earlier version, which lacks some fields.
-#[derive(Default, Serialize, Deserialize)]
-#[serde(default)]
+#[derive(Serialize, Deserialize)]
 pub(crate) struct Overview {
     pub id: String,
     pub name: String,
@@ -57,7 +55,6 @@ pub(crate) struct NodeOverview {
     /// A broker's listeners for clients.
     pub listeners: Vec<Listener>,
     /// `legacy.clients.enable`
-    #[serde(default)]
     pub serves_legacy_clients: bool,
 }
 

@@ -17,7 +17,7 @@ use crate::cluster::{
     Cluster, Diagnosis, LastExit, Node, NodeOrder, NodeState, ProcessId, Stat, SupervisorState,
     avoid_cuts, faults_dir, network,
 };
-use crate::verify::{Report, with_first_names};
+use crate::verify::Report;
 
 /// The longest time for one request: a status must come at once.
 const QUESTION: Duration = Duration::from_millis(300);
@@ -42,7 +42,7 @@ pub struct ClusterStatus {
     pub nodes: Vec<NodeStatus>,
     /// It is empty unless somebody has asked for it.
     pub causes: Diagnosis,
-    #[serde(skip_serializing_if = "Option::is_none", serialize_with = "with_first_names")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub verify: Option<Report>,
     /// What could not be found out, each with its reason.
     #[serde(skip)]

@@ -46,7 +46,7 @@ pub struct Target {
     #[arg(
         long,
         short = 'b',
-        alias = "bootstrap",
+        visible_alias = "bootstrap",
         global = true,
         value_name = "HOST:PORT",
         value_delimiter = ',',
@@ -58,7 +58,7 @@ pub struct Target {
     cluster: Option<String>,
     /// A Kafka client properties file, with settings such as security.protocol=SSL and
     /// ssl.truststore.location. Its bootstrap.servers count if no other cluster is chosen or found
-    #[arg(long, aliases = ["producer.config", "consumer.config"], global = true, value_name = "FILE")]
+    #[arg(long, visible_aliases = ["producer.config", "consumer.config"], global = true, value_name = "FILE")]
     command_config: Option<PathBuf>,
     /// One property of Kafka's clients, which overrides the profile and --command-config; can be given several times
     #[arg(long, short = 'X', global = true, value_name = "KEY=VALUE")]

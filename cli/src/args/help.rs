@@ -73,7 +73,11 @@ fn overview(command: &Command) -> String {
         let _ = write!(text, "\n{title}:\n");
         for command in names.iter().filter_map(|name| shown().find(|it| it.get_name() == *name)) {
             let about = command.get_about().map(ToString::to_string).unwrap_or_default();
-            let _ = writeln!(text, "  {:<width$}  {about}", command.get_name());
+            let _ = write!(text, "  {:<width$}  {about}", command.get_name());
+            for alias in command.get_visible_aliases() {
+                let _ = write!(text, " [alias: {alias}]");
+            }
+            text.push('\n');
         }
     }
     text + "\n" + AFTER
@@ -89,6 +93,19 @@ mod tests {
         for command in command.get_subcommands().filter(|command| !command.is_hide_set()) {
             let name = format!("\n  {} ", command.get_name());
             assert_eq!(text.matches(&name).count(), 1, "{text}");
+        }
+    }
+
+    #[test]
+    fn no_command_has_a_hidden_alias() {
+        let text = overview(&command());
+        let mut commands = Vec::from_iter(command().get_subcommands().cloned());
+        for alias in commands.iter().flat_map(Command::get_all_aliases) {
+            assert!(text.contains(&format!("[alias: {alias}]")), "{alias} is missing in {text}");
+        }
+        while let Some(command) = commands.pop() {
+            assert_eq!(command.get_aliases().next(), None, "of {}", command.get_name());
+            commands.extend(command.get_subcommands().cloned());
         }
     }
 

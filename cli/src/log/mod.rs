@@ -8,7 +8,7 @@ use std::io::IsTerminal;
 use std::path::Path;
 use std::sync::Mutex;
 
-use kraft_node::loggers::{Loggers, with_reexports};
+use kraft_base::loggers::Loggers;
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::fmt::writer::BoxMakeWriter;
 
@@ -20,7 +20,7 @@ use self::sparse::Sparse;
 /// `file`: the file behind standard error, which this process then keeps small.
 pub fn start(file: Option<&Path>, loggers: &Loggers) {
     let given = std::env::var("KRAFT_LOG").ok().filter(|text| EnvFilter::try_new(text).is_ok());
-    let given = with_reexports(given.as_deref().unwrap_or("info"));
+    let given = given.unwrap_or_else(|| "info".to_owned());
     let writer = match file.map(LogFile::of_process) {
         Some(Ok(file)) => BoxMakeWriter::new(Mutex::new(file)),
         Some(Err(_)) | None => BoxMakeWriter::new(std::io::stderr),

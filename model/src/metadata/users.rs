@@ -40,14 +40,6 @@ impl ScramMechanism {
         }
     }
 
-    /// The length of its hashes, and so of a salted password.
-    pub fn hash_bytes(self) -> usize {
-        match self {
-            ScramMechanism::Sha256 => 32,
-            ScramMechanism::Sha512 => 64,
-        }
-    }
-
     pub fn from_name(name: &str) -> Option<ScramMechanism> {
         ScramMechanism::ALL.into_iter().find(|mechanism| mechanism.name() == name)
     }

@@ -27,6 +27,3 @@ pub mod shares;
 pub mod tap;
 pub mod timers;
 pub mod trace;
-
-/// The calendar has this released path, too.
-pub use kraft_text::date;

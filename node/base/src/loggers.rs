@@ -38,64 +38,6 @@ const MODULES: &[(&str, &[&str])] = &[
     ("state.change.logger", &["kraft_broker::shard"]),
 ];
 
-/// The paths in `kraft_node`, by which users may name the targets of log lines, each with the module that has those lines.
-const REEXPORTED: &[(&str, &str)] = &[
-    ("actor::controller_client", "kraft_controller::client"),
-    ("actor::lifecycle", "kraft_broker::lifecycle"),
-    ("actor::post", "kraft_base::mailbox"),
-    ("actor::quorum", "kraft_controller::quorum"),
-    ("actor::replication", "kraft_broker::replication"),
-    ("actor::shard", "kraft_broker::shard"),
-    ("audit", "kraft_base::audit"),
-    ("config", "kraft_config"),
-    ("coordinator", "kraft_broker::coordinator"),
-    ("disk_space", "kraft_broker::disk_space"),
-    ("faults", "kraft_base::faults"),
-    ("held_back", "kraft_node::monitoring::held_back"),
-    ("hosts", "kraft_node::monitoring::hosts"),
-    ("issuing", "kraft_peer::issuing"),
-    ("issuing::renewal", "kraft_peer::renewal"),
-    ("kafka", "kraft_protocol"),
-    ("metrics", "kraft_node::monitoring::metrics"),
-    ("metrics", "kraft_base::http"),
-    ("peer", "kraft_peer"),
-    ("quota", "kraft_protocol::quota"),
-    ("secure", "kraft_base::secure"),
-    ("supervisor::broker", "kraft_node::routing::metadata"),
-    ("supervisor::dispatcher", "kraft_node::routing::peers"),
-    ("supervisor::quorum_events", "kraft_node::routing::quorum"),
-    ("trace", "kraft_base::trace"),
-];
-
-/// The crates of which `kraft_node` is made.
-const CRATES: [&str; 6] = [
-    "kraft_base",
-    "kraft_broker",
-    "kraft_config",
-    "kraft_controller",
-    "kraft_peer",
-    "kraft_protocol",
-];
-
-/// A filter of `tracing` in which a directive for a path in `kraft_node` also applies to what that path re-exports.
-pub fn with_reexports(filter: &str) -> String {
-    let mut directives = Vec::new();
-    for directive in filter.split(',') {
-        let (target, level) =
-            directive.split_at(directive.find(['=', '[']).unwrap_or(directive.len()));
-        if target.trim() == "kraft_node" {
-            directives.extend(CRATES.map(|name| format!("{name}{level}")));
-        } else if let Some(path) = target.trim().strip_prefix("kraft_node::") {
-            directives.extend(REEXPORTED.iter().filter_map(|(name, module)| {
-                let inner = path.strip_prefix(name).or(name.starts_with(path).then_some(""))?;
-                Some(format!("{module}{inner}{level}"))
-            }));
-        }
-        directives.push(directive.to_owned());
-    }
-    directives.join(",")
-}
-
 /// More loggers than a broker of Kafka has, and a longer name than any of them.
 const MOST: usize = 1_000;
 const LONGEST_NAME: usize = 200;
@@ -194,16 +136,5 @@ mod tests {
         assert_eq!((levels["kafka.log.UnifiedLog"], levels["kafka.log"]), ("DEBUG", "WARN"));
         loggers.set("kafka.log.UnifiedLog", None);
         assert_eq!(*applied.lock().expect("unused"), ["warn"]);
-    }
-
-    #[test]
-    fn a_path_in_kraft_node_names_what_it_reexports() {
-        let filter = with_reexports("warn,kraft_node::peer::life=trace");
-        assert_eq!(filter, "warn,kraft_peer::life=trace,kraft_node::peer::life=trace");
-        assert!(with_reexports("kraft_node::actor=debug").contains("kraft_broker::shard=debug"));
-        assert!(with_reexports("kraft_node::supervisor=debug").contains("routing::peers=debug"));
-        assert!(with_reexports("kraft_node::issuing=debug").contains("kraft_peer::renewal=debug"));
-        assert!(with_reexports("kraft_node=off").contains("kraft_protocol=off"));
-        assert_eq!(with_reexports("kraft_storage=debug"), "kraft_storage=debug");
     }
 }

@@ -10,6 +10,10 @@ pub enum RegistryQuestion {
     Forward(ApiRequest),
     /// R6: for another replica of that partition.
     LeaderEpoch(TopicPartition),
+    /// Asks the leader whether the registry has changed. The answer is a [`RegistryAnswer::Response`].
+    /// `kraft_peer::wire` has its form in a frame.
+    #[serde(skip)]
+    Revision,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

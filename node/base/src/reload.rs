@@ -34,6 +34,3 @@ impl ReloadTicks {
         let _ = timeout(LOOK, self.0.changed()).await;
     }
 }
-
-/// Its released name.
-pub use ReloadTicks as Looks;

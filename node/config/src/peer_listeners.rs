@@ -79,7 +79,7 @@ pub(super) fn read(
     all
 }
 
-/// Earlier releases do not read these keys, so a configuration with which they start must not be refused for them.
+/// Mistakes in these keys keep a node from starting only if it binds the listener and needs its TLS.
 fn of_controllers(
     reader: &mut Reader,
     listeners: &Listeners,

@@ -55,8 +55,8 @@ pub enum FrameKind {
     CleanPoints = 27,
     HighWatermarks = 28,
     HighWatermarksFound = 29,
-    Transaction = 30,
-    TransactionAnswer = 31,
+    BrokerQuestion = 30,
+    BrokerAnswer = 31,
     Repair = 32,
     NotContinued = 33,
 }
@@ -80,8 +80,8 @@ const KINDS: [FrameKind; 22] = [
     FrameKind::CleanPoints,
     FrameKind::HighWatermarks,
     FrameKind::HighWatermarksFound,
-    FrameKind::Transaction,
-    FrameKind::TransactionAnswer,
+    FrameKind::BrokerQuestion,
+    FrameKind::BrokerAnswer,
     FrameKind::Repair,
     FrameKind::NotContinued,
 ];

@@ -39,6 +39,7 @@ mod proof;
 pub mod record;
 mod renewal;
 mod table;
+mod time;
 mod trust;
 mod unsent;
 mod verify;
@@ -56,10 +57,11 @@ pub use known::Endpoint;
 pub use links::{Admit, LinkHandler, Links};
 pub use login::LoginMessage;
 pub use message::{
-    CleanPoint, FetchedPartition, MarkerOrder, Message, PartitionFetch, Repair, ReplicaFetch,
-    ReplicaFetched, ShareQuestion, Supply, TransactionAnswer, TransactionQuestion,
+    BrokerAnswer, BrokerQuestion, CleanPoint, FetchedPartition, MarkerOrder, Message,
+    PartitionFetch, Repair, ReplicaFetch, ReplicaFetched, ShareQuestion, Supply,
 };
 pub use pass::{Pass, Passes};
 pub use renewal::Renewal;
+pub use time::{Clock, TimeRequest, TimeResponse};
 pub use verify::verify;
 pub use wire::{decode_frame, encode_message};

@@ -17,6 +17,8 @@ use kraft_base::shares::AtLeader;
 use kraft_records::Records;
 use kraft_storage::VoterEndpoint;
 
+use crate::time::{TimeRequest, TimeResponse};
+
 /// A message on a link. Record batches are not part of the CBOR header. They follow it as raw bytes
 /// ("attachments"), in the same order as in the message.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -49,14 +51,14 @@ pub enum Message {
         id: u64,
         found: Vec<(TopicPartition, Offset)>,
     },
-    /// A question about transactions, share groups or schemas. The response is [`Message::TransactionAnswer`].
-    Transaction {
+    /// A question about transactions, share groups or schemas. The response is [`Message::BrokerAnswer`].
+    BrokerQuestion {
         id: u64,
-        question: TransactionQuestion,
+        question: BrokerQuestion,
     },
-    TransactionAnswer {
+    BrokerAnswer {
         id: u64,
-        answer: TransactionAnswer,
+        answer: BrokerAnswer,
     },
     /// Requests the receiver's view of the quorum (DescribeQuorum, `kraft quorum status`).
     DescribeQuorum {
@@ -66,6 +68,9 @@ pub enum Message {
         id: u64,
         view: QuorumView,
     },
+    /// W1: asks for a clock. It may be lost, and is repeated.
+    TimeRequest(TimeRequest),
+    TimeResponse(TimeResponse),
     /// A voter change (Q12). The leader responds with [`Message::VotersChanged`] when the change is
     /// committed or has failed.
     ChangeVoters {
@@ -211,14 +216,14 @@ impl<B> Repair<B> {
 
 /// The questions that brokers ask each other about transactions, share groups and schemas.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub enum TransactionQuestion {
+pub enum BrokerQuestion {
     /// For the coordinator of this partition of `__transaction_state`.
-    Coordinator {
+    Transaction {
         partition: TopicPartition,
         request: transaction::Request,
     },
     /// Markers for partitions that the receiver leads.
-    Write(Vec<MarkerOrder>),
+    WriteMarkers(Vec<MarkerOrder>),
     Share {
         group: String,
         question: ShareQuestion,
@@ -238,10 +243,10 @@ pub enum ShareQuestion {
 
 /// In the order of the question.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub enum TransactionAnswer {
-    Coordinator(Result<transaction::Response, ErrorCode>),
+pub enum BrokerAnswer {
+    Transaction(Result<transaction::Response, ErrorCode>),
     /// For each order.
-    Written(Vec<Result<(), ErrorCode>>),
+    MarkersWritten(Vec<Result<(), ErrorCode>>),
     Loaded(Result<Store, ErrorCode>),
     Stored(Result<(), ErrorCode>),
     /// Partitions that the sender does not lead are missing.

@@ -1,7 +1,7 @@
 //! Encodes messages as frames: record batches are replaced by an index, and follow as attachments.
 
 use bytes::{Bytes, BytesMut};
-use kraft_base::registry::{RegistryAnswer, RegistryQuestion};
+use kraft_base::registry::{ApiRequest, RegistryAnswer, RegistryQuestion};
 use kraft_model::metadata::{Request, Response};
 use kraft_model::raft::{VoterChange, VoterChangeError};
 use kraft_model::replica;
@@ -10,13 +10,17 @@ use tokio_util::codec::{Decoder, Encoder};
 
 use super::frame::{FrameCodec, FrameError, FrameKind, Incoming, Outgoing};
 use super::message::{
-    Attached, CleanPoint, FetchedHeader, FetchedPartition, Message, Repair, ReplicaFetch,
-    ReplicaFetched, Supply, TransactionAnswer, TransactionQuestion,
+    Attached, BrokerAnswer, BrokerQuestion, CleanPoint, FetchedHeader, FetchedPartition, Message,
+    Repair, ReplicaFetch, ReplicaFetched, Supply,
 };
+use super::time::{TimeRequest, TimeResponse};
 use super::trust::Trust;
 use kraft_base::quorum_view::QuorumView;
 use kraft_records::{BatchError, RecordBatch, Records};
 use kraft_storage::VoterEndpoint;
+
+/// In a frame, [`RegistryQuestion::Revision`] is a forwarded request with this method, which the REST API lacks.
+const REVISION: &str = "REVISION";
 
 /// The bytes of `message` as one frame.
 ///
@@ -68,19 +72,27 @@ pub(super) fn frame(message: Message) -> Result<Outgoing, FrameError> {
         Message::HighWatermarksFound { id, found } => {
             Outgoing::new(FrameKind::HighWatermarksFound, &(id, found), attachments)
         }
-        Message::Transaction { id, mut question } => {
+        Message::BrokerQuestion { id, question } => {
+            let mut question = question_for_frame(question);
             attachments.extend(body_of_question(&mut question).map(std::mem::take));
-            Outgoing::new(FrameKind::Transaction, &(id, question), attachments)
+            Outgoing::new(FrameKind::BrokerQuestion, &(id, question), attachments)
         }
-        Message::TransactionAnswer { id, mut answer } => {
+        Message::BrokerAnswer { id, mut answer } => {
             attachments.extend(body_of_answer(&mut answer).map(std::mem::take));
-            Outgoing::new(FrameKind::TransactionAnswer, &(id, answer), attachments)
+            Outgoing::new(FrameKind::BrokerAnswer, &(id, answer), attachments)
         }
         Message::DescribeQuorum { id } => {
             Outgoing::new(FrameKind::DescribeQuorum, &id, attachments)
         }
         Message::QuorumDescribed { id, view } => {
             Outgoing::new(FrameKind::QuorumDescribed, &(id, view), attachments)
+        }
+        Message::TimeRequest(request) => {
+            Outgoing::new(FrameKind::DescribeQuorum, &request.id(), attachments)
+        }
+        Message::TimeResponse(response) => {
+            let body = (response.request.id(), response.view());
+            Outgoing::new(FrameKind::QuorumDescribed, &body, attachments)
         }
         Message::ChangeVoters { id, change, endpoints } => {
             Outgoing::new(FrameKind::ChangeVoters, &(id, change, endpoints), attachments)
@@ -135,18 +147,25 @@ pub(super) fn message(frame: &Incoming) -> Result<Message, FrameError> {
             let (id, found) = plain::<(u64, Vec<(TopicPartition, Offset)>)>(frame)?;
             Ok(Message::HighWatermarksFound { id, found })
         }
-        FrameKind::Transaction => {
+        FrameKind::BrokerQuestion => {
             let (id, question) = with_body(frame, body_of_question)?;
-            Ok(Message::Transaction { id, question })
+            Ok(Message::BrokerQuestion { id, question: question_of_frame(question) })
         }
-        FrameKind::TransactionAnswer => {
+        FrameKind::BrokerAnswer => {
             let (id, answer) = with_body(frame, body_of_answer)?;
-            Ok(Message::TransactionAnswer { id, answer })
+            Ok(Message::BrokerAnswer { id, answer })
         }
-        FrameKind::DescribeQuorum => plain(frame).map(|id| Message::DescribeQuorum { id }),
+        FrameKind::DescribeQuorum => {
+            let id = plain(frame)?;
+            Ok(TimeRequest::of_id(id).map_or(Message::DescribeQuorum { id }, Message::TimeRequest))
+        }
         FrameKind::QuorumDescribed => {
             let (id, view) = plain::<(u64, QuorumView)>(frame)?;
-            Ok(Message::QuorumDescribed { id, view })
+            let Some(request) = TimeRequest::of_id(id) else {
+                return Ok(Message::QuorumDescribed { id, view });
+            };
+            let response = TimeResponse::of_view(request, &view);
+            response.map(Message::TimeResponse).ok_or(FrameError::Unexpected(frame.kind))
         }
         FrameKind::ChangeVoters => {
             let (id, change, endpoints) = plain::<(u64, VoterChange, Vec<VoterEndpoint>)>(frame)?;
@@ -181,16 +200,34 @@ pub(super) fn plain<T: serde::de::DeserializeOwned>(frame: &Incoming) -> Result<
     Attachments::new(attachments).done(body)
 }
 
+fn question_for_frame(question: BrokerQuestion) -> BrokerQuestion {
+    let BrokerQuestion::Registry(RegistryQuestion::Revision) = question else { return question };
+    let request =
+        ApiRequest { method: REVISION.to_owned(), target: "/".to_owned(), body: Bytes::new() };
+    BrokerQuestion::Registry(RegistryQuestion::Forward(request))
+}
+
+fn question_of_frame(question: BrokerQuestion) -> BrokerQuestion {
+    match question {
+        BrokerQuestion::Registry(RegistryQuestion::Forward(request))
+            if request.method == REVISION =>
+        {
+            BrokerQuestion::Registry(RegistryQuestion::Revision)
+        }
+        other => other,
+    }
+}
+
 /// The body of HTTP, which can be larger than a frame's header may be.
-fn body_of_question(question: &mut TransactionQuestion) -> Option<&mut Bytes> {
-    let TransactionQuestion::Registry(RegistryQuestion::Forward(it)) = question else {
+fn body_of_question(question: &mut BrokerQuestion) -> Option<&mut Bytes> {
+    let BrokerQuestion::Registry(RegistryQuestion::Forward(it)) = question else {
         return None;
     };
     Some(&mut it.body)
 }
 
-fn body_of_answer(answer: &mut TransactionAnswer) -> Option<&mut Bytes> {
-    let TransactionAnswer::Registry(RegistryAnswer::Response(Ok(it))) = answer else { return None };
+fn body_of_answer(answer: &mut BrokerAnswer) -> Option<&mut Bytes> {
+    let BrokerAnswer::Registry(RegistryAnswer::Response(Ok(it))) = answer else { return None };
     Some(&mut it.body)
 }
 

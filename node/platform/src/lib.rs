@@ -11,9 +11,7 @@ mod jobs;
 mod limited;
 mod listener;
 mod names;
-#[doc(hidden)]
 pub mod procfs;
-#[doc(hidden)]
 pub mod stand_in;
 mod worker_pool;
 
@@ -31,8 +29,6 @@ pub use limited::FileLimit;
 pub use listener::{Incoming, Listener, Socket};
 pub use names::{look_up, resolve};
 pub use worker_pool::WorkerPool;
-/// Its released name.
-pub use worker_pool::WorkerPool as Crew;
 
 pub type Boxed<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 

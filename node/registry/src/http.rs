@@ -16,7 +16,7 @@ use kraft_model::schemas::SCHEMAS_TOPIC;
 use kraft_platform::stand_in::StandIn;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-use crate::api::{Call, Error, Route, code};
+use crate::api::{Call, Endpoint, Error, code};
 use crate::broker::Broker;
 use crate::router::Router;
 
@@ -71,16 +71,8 @@ struct Server<B, G> {
     body_memory: Semaphore,
 }
 
-/// The registry's routes, which answer whatever `Host` a request names.
-pub fn routes<B: Broker, G: Gate>(
-    router: Rc<Router<B>>,
-    gate: G,
-) -> Routes<impl Sized + use<B, G>> {
-    routes_for_hosts(router, gate, Hosts::Any)
-}
-
 /// The registry's routes, which answer only under these host names.
-pub fn routes_for_hosts<B: Broker, G: Gate>(
+pub fn routes<B: Broker, G: Gate>(
     router: Rc<Router<B>>,
     gate: G,
     hosts: Hosts,
@@ -122,7 +114,7 @@ impl<B: Broker, G: Gate> Server<B, G> {
         }
         let call = Call::of(&request)?;
         let client = Client { principal, host: from.ip().to_canonical().to_string() };
-        self.authorize(&client, &call.route, &request)?;
+        self.authorize(&client, &call.endpoint, &request)?;
         Ok(self.gate.pass(&call, self.router.respond(&request)).await)
     }
 
@@ -136,9 +128,14 @@ impl<B: Broker, G: Gate> Server<B, G> {
     }
 
     /// Health checks ask for the root, so that needs no permission.
-    fn authorize(&self, client: &Client, route: &Route, request: &ApiRequest) -> Result<(), Error> {
-        let operation = if route.is_change() { Operation::Write } else { Operation::Read };
-        if *route == Route::Root || self.gate.allows(client, operation, request) {
+    fn authorize(
+        &self,
+        client: &Client,
+        endpoint: &Endpoint,
+        request: &ApiRequest,
+    ) -> Result<(), Error> {
+        let operation = if endpoint.is_change() { Operation::Write } else { Operation::Read };
+        if *endpoint == Endpoint::Root || self.gate.allows(client, operation, request) {
             return Ok(());
         }
         let message = format!(

@@ -88,10 +88,6 @@ impl<B: Broker> Leader<B> {
             let standing = self.broker.standing(partition).await?;
             let leadership = Leadership { partition, epoch: standing.epoch };
             let registry = self.replayed(leadership, standing.high_watermark).await?;
-            if Revision::is_asked_by(request) {
-                self.note_lease();
-                return Ok(Revision::response(standing.epoch, registry.end()));
-            }
             let response = match self.plan(registry, request).await? {
                 Plan::Lasting(response) => return Ok(response),
                 Plan::Current(response) => response,
@@ -114,11 +110,23 @@ impl<B: Broker> Leader<B> {
         }
     }
 
+    /// Tells the present [`Revision`], which its receiver may believe for the time of a lease.
+    pub(crate) async fn revision(
+        &self,
+        partition: TopicPartition,
+    ) -> Result<ApiResponse, Unanswered> {
+        let standing = self.broker.standing(partition).await?;
+        let leadership = Leadership { partition, epoch: standing.epoch };
+        let registry = self.replayed(leadership, standing.high_watermark).await?;
+        self.note_lease();
+        Ok(Revision::response(standing.epoch, registry.end()))
+    }
+
     fn note_lease(&self) {
         self.leased_until.set(Instant::now() + REGISTRY_LEASE);
     }
 
-    /// Runs [`api::plan_with`] in the lane for this kind of request.
+    /// Runs [`api::plan`] in the lane for this kind of request.
     pub(crate) async fn plan(
         &self,
         registry: Registry,
@@ -129,7 +137,7 @@ impl<B: Broker> Leader<B> {
         // If the client goes, this future is dropped, and the parser begins no further schema.
         let is_awaited = Arc::new(());
         let parser = self.parser.while_alive(&is_awaited);
-        let plan = move || api::plan_with(&registry, &request, &parser);
+        let plan = move || api::plan(&registry, &request, &parser);
         match call {
             Ok(call) if call.parses() => self.lanes.schemas.run(plan).await,
             // Deserializers wait for these, and they are quick enough for this thread.

@@ -41,6 +41,6 @@ mod router;
 mod validation;
 
 pub use broker::Broker;
-pub use http::{Gate, Hosts, routes, routes_for_hosts};
+pub use http::{Gate, Hosts, routes};
 pub use router::Router;
 pub use validation::Validator;

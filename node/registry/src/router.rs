@@ -33,6 +33,26 @@ pub struct Router<B> {
     pub(crate) leader: Leader<B>,
 }
 
+/// What only the leader can answer.
+#[derive(Clone, Copy)]
+enum ToLeader<'a> {
+    Api(&'a ApiRequest),
+    Revision,
+}
+
+impl ToLeader<'_> {
+    fn is_deletion(self) -> bool {
+        matches!(self, ToLeader::Api(request) if request.method == "DELETE")
+    }
+
+    fn question(self) -> RegistryQuestion {
+        match self {
+            ToLeader::Api(request) => RegistryQuestion::Forward(request.clone()),
+            ToLeader::Revision => RegistryQuestion::Revision,
+        }
+    }
+}
+
 /// Where the metadata says that requests must go.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Destination {
@@ -54,12 +74,7 @@ impl Destination {
 }
 
 impl<B: Broker> Router<B> {
-    /// A router whose schema workers have the default limits.
-    pub fn new(broker: B) -> Router<B> {
-        Router::with_limits(broker, Limits::default())
-    }
-
-    pub fn with_limits(broker: B, limits: Limits) -> Router<B> {
+    pub fn new(broker: B, limits: Limits) -> Router<B> {
         Router { leader: Leader::new(broker, Workers::new(limits)) }
     }
 
@@ -71,9 +86,9 @@ impl<B: Broker> Router<B> {
         Destination::of(&self.broker().images().borrow())
     }
 
-    /// Returns `None` if no leader answers, or if it is of an earlier release.
+    /// Returns `None` if no leader answers.
     pub(crate) async fn revision(&self) -> Option<Revision> {
-        Revision::of(self.repeat_until_answered(&Revision::request()).await)
+        Revision::of(self.repeat_until_answered(ToLeader::Revision).await)
     }
 
     /// Answers another broker.
@@ -83,35 +98,49 @@ impl<B: Broker> Router<B> {
                 RegistryAnswer::LeaderEpoch(self.broker().leader_epoch(partition).await)
             }
             RegistryQuestion::Forward(request) => {
-                RegistryAnswer::Response(self.answer_forwarded(&request).await)
+                RegistryAnswer::Response(self.answer_forwarded(ToLeader::Api(&request)).await)
+            }
+            RegistryQuestion::Revision => {
+                RegistryAnswer::Response(self.answer_forwarded(ToLeader::Revision).await)
             }
         }
     }
 
     /// A request is forwarded only once. If this broker does not lead, the sender tries again.
-    async fn answer_forwarded(&self, request: &ApiRequest) -> Result<ApiResponse, Unanswered> {
+    async fn answer_forwarded(&self, request: ToLeader<'_>) -> Result<ApiResponse, Unanswered> {
         let Some(destination) = self.destination() else {
             return Err(ErrorCode::NotLeaderOrFollower.into());
         };
-        match timeout(REGISTRY_TIME, self.leader.answer(destination.partition, request)).await {
+        match timeout(REGISTRY_TIME, self.answer_as_leader(destination.partition, request)).await {
             Ok(answer) => answer,
             Err(_) => Err(Unanswered { code: ErrorCode::RequestTimedOut, is_in_doubt: true }),
+        }
+    }
+
+    async fn answer_as_leader(
+        &self,
+        partition: TopicPartition,
+        request: ToLeader<'_>,
+    ) -> Result<ApiResponse, Unanswered> {
+        match request {
+            ToLeader::Api(request) => self.leader.answer(partition, request).await,
+            ToLeader::Revision => self.leader.revision(partition).await,
         }
     }
 
     /// Responds to a client whose permission for this request is checked already.
     pub async fn respond(&self, request: &ApiRequest) -> ApiResponse {
         let constant = match Call::of(request) {
-            Ok(call) => api::constant(&call.route, self.broker().cluster_name()),
+            Ok(call) => api::constant(&call.endpoint, self.broker().cluster_name()),
             Err(error) => return error.into(),
         };
         match constant {
             Some(response) => response,
-            None => self.repeat_until_answered(request).await,
+            None => self.repeat_until_answered(ToLeader::Api(request)).await,
         }
     }
 
-    async fn repeat_until_answered(&self, request: &ApiRequest) -> ApiResponse {
+    async fn repeat_until_answered(&self, request: ToLeader<'_>) -> ApiResponse {
         let mut last_failure = ErrorCode::RequestTimedOut;
         let attempts = async {
             let mut pause = FIRST_PAUSE;
@@ -132,10 +161,13 @@ impl<B: Broker> Router<B> {
     }
 
     /// An attempt ends when the metadata names another leader, because the old one may hang.
-    async fn attempt(&self, request: &ApiRequest) -> Result<ApiResponse, Unanswered> {
+    async fn attempt(&self, request: ToLeader<'_>) -> Result<ApiResponse, Unanswered> {
         let mut images = self.broker().images().clone();
         let Some(destination) = Destination::of(&images.borrow()) else {
-            return self.attempt_without_topic(request).await;
+            return match request {
+                ToLeader::Api(request) => self.attempt_without_topic(request).await,
+                ToLeader::Revision => Err(ErrorCode::LeaderNotAvailable.into()),
+            };
         };
         let has_moved = images.wait_for(|image| Destination::of(image) != Some(destination));
         tokio::select! {
@@ -148,20 +180,20 @@ impl<B: Broker> Router<B> {
     async fn ask_leader(
         &self,
         Destination { partition, leader }: Destination,
-        request: &ApiRequest,
+        request: ToLeader<'_>,
     ) -> Result<ApiResponse, Unanswered> {
         let broker = self.broker();
         let leader = leader.ok_or(ErrorCode::LeaderNotAvailable)?;
         if leader == broker.id() {
-            return self.leader.answer(partition, request).await;
+            return self.answer_as_leader(partition, request).await;
         }
         // A deletion in doubt is not repeated. So a harmless question first shows that there is a link.
-        if is_deletion(request)
+        if request.is_deletion()
             && broker.ask(leader, RegistryQuestion::LeaderEpoch(partition)).await.is_none()
         {
             return Err(ErrorCode::NotLeaderOrFollower.into());
         }
-        match broker.ask(leader, RegistryQuestion::Forward(request.clone())).await {
+        match broker.ask(leader, request.question()).await {
             Some(RegistryAnswer::Response(response)) => response,
             _ => Err(LEADER_LOST),
         }
@@ -200,14 +232,10 @@ impl<B: Broker> Router<B> {
     }
 }
 
-fn is_deletion(request: &ApiRequest) -> bool {
-    request.method == "DELETE"
-}
-
 /// R3: a registration may be repeated, but a second deletion of `latest` would take another version.
 /// A failure that is the request's fault, such as its size, would only come again.
-fn may_repeat(request: &ApiRequest, failure: Unanswered) -> bool {
-    if failure.is_in_doubt && is_deletion(request) {
+fn may_repeat(request: ToLeader<'_>, failure: Unanswered) -> bool {
+    if failure.is_in_doubt && request.is_deletion() {
         return false;
     }
     Error::unavailable(failure.code).is_of_server()

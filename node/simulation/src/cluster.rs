@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use fastrand::Rng;
 use kraft_model::NodeId;
-use kraft_node::actor::witness;
+use kraft_peer::witness;
 
 use crate::disk::State;
 use crate::faults::{Fault, Faults};
@@ -27,7 +27,7 @@ use crate::network::Network;
 use crate::node::Node;
 use crate::process::Process;
 use crate::setup::Setup;
-use crate::shape::{MORE_NODES, Shape, VOTERS, address, orders_dir};
+use crate::shape::{MORE_NODES, Shape, address, orders_dir};
 use crate::workload::{self, PARTITIONS, Shared, TOPIC, Workload};
 use crate::{clock, errors, power, replicas};
 use headers::CHANGED_HEADERS;

@@ -128,9 +128,8 @@ fn main() -> ExitCode {
 
 fn one(setup: Setup, bug: Option<Bug>, as_json: bool) -> ExitCode {
     let filter = std::env::var("KRAFT_LOG").unwrap_or_else(|_| "off".to_owned());
-    let filter = EnvFilter::new(kraft_node::loggers::with_reexports(&filter));
     tracing_subscriber::fmt()
-        .with_env_filter(filter)
+        .with_env_filter(EnvFilter::new(filter))
         .with_timer(Simulated)
         .with_writer(std::io::stderr)
         .init();

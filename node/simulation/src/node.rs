@@ -6,10 +6,10 @@ use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
+use kraft_config::{FlushPolicy, NodeConfig};
 use kraft_model::NodeId;
-use kraft_node::config::{FlushPolicy, NodeConfig};
-use kraft_node::descriptors::Descriptors;
 use kraft_node::supervisor::{NodeError, Threads, live};
+use kraft_storage::descriptors::Descriptors;
 use kraft_storage::{Checkpoint, fs};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
@@ -179,6 +179,10 @@ impl Node {
                 self.judge.would_report(NodeId(self.id.into()), reports_loss, has_lost_data);
             }
         }
+    }
+
+    pub(crate) fn is_running(&self) -> bool {
+        self.running.is_some()
     }
 
     /// kill -9.

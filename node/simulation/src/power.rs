@@ -8,7 +8,7 @@ use std::error::Error;
 use std::time::Duration;
 
 use fastrand::Rng;
-use kraft_node::config::NodeConfig;
+use kraft_config::NodeConfig;
 use kraft_node::supervisor::Identity;
 use kraft_storage::{DirectoryState, LogConfig, LogDirectory, LogManager};
 use tracing::error_span;

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use fastrand::Rng;
+use kraft_config::{NodeConfig, Sources};
 use kraft_model::{ClusterId, DirectoryId, NodeId, ReplicaKey};
-use kraft_node::config::{NodeConfig, Sources};
 use kraft_storage::{MetaProperties, StorageError, VoterEndpoint, VoterNode, format_voter};
 
 use crate::setup::Setup;

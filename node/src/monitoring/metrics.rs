@@ -24,8 +24,7 @@ use crate::monitoring::hosts::settled::{Settled, Unsettled};
 use crate::monitoring::lag::GroupLags;
 use crate::monitoring::partitions::{register_cluster, register_partitions};
 
-pub use endpoint::serve;
-pub(crate) use endpoint::serve_on;
+pub(crate) use endpoint::serve;
 
 /// Called when a node is healthy for the first time.
 pub type OnReady = Box<dyn FnOnce() + Send>;

@@ -15,13 +15,11 @@ use kraft_base::mailbox::{post, post_or_drop, post_to};
 use kraft_base::registry::{RegistryAnswer, RegistryQuestion};
 use kraft_broker::shard::ReplicationRouter;
 use kraft_controller::client::{Answer, Answered, ControllerEvent, ControllerRequests};
-use kraft_controller::quorum::{DISCOVERY_ID, Input, Requester, asks_for_time};
+use kraft_controller::quorum::{DISCOVERY_ID, Input, Requester};
 use kraft_model::metadata::Response;
 use kraft_model::raft::VoterChangeError;
 use kraft_model::{ErrorCode, NodeId};
-use kraft_peer::{
-    LinkEvent, LinkHandler, LinkId, Links, Message, TransactionAnswer, TransactionQuestion,
-};
+use kraft_peer::{BrokerAnswer, BrokerQuestion, LinkEvent, LinkHandler, LinkId, Links, Message};
 use tokio::sync::mpsc;
 use tracing::{debug, warn};
 
@@ -95,7 +93,7 @@ fn replicate(
         LinkEvent::Received {
             link,
             is_proved,
-            message: Message::Transaction { id, question },
+            message: Message::BrokerQuestion { id, question },
             ..
         } => {
             let (replication, links) = (Arc::clone(replication), links.clone());
@@ -104,21 +102,22 @@ fn replicate(
                 tokio::spawn(async move {
                     let answer = replication.answer(question).await;
                     // Without an answer the other broker asks again.
-                    let _ = links.reply(link, Message::TransactionAnswer { id, answer });
+                    let _ = links.reply(link, Message::BrokerAnswer { id, answer });
                 });
-            } else if let TransactionQuestion::Registry(RegistryQuestion::Forward(_)) = question {
+            } else if let BrokerQuestion::Registry(
+                RegistryQuestion::Forward(_) | RegistryQuestion::Revision,
+            ) = question
+            {
                 // A slow name server can delay the proof for seconds. A registry repeats a refused
                 // request, but would wait for a dropped one until its client's time is over.
                 let refusal = RegistryAnswer::Response(Err(ErrorCode::NotLeaderOrFollower.into()));
-                let answer = TransactionAnswer::Registry(refusal);
-                let _ = links.reply(link, Message::TransactionAnswer { id, answer });
+                let answer = BrokerAnswer::Registry(refusal);
+                let _ = links.reply(link, Message::BrokerAnswer { id, answer });
             }
             return None;
         }
         LinkEvent::Received {
-            is_proved,
-            message: Message::TransactionAnswer { id, answer },
-            ..
+            is_proved, message: Message::BrokerAnswer { id, answer }, ..
         } => {
             if is_proved {
                 replication.answered(id, answer);
@@ -197,6 +196,7 @@ impl ControlEvents {
             Message::ControllerReply { .. }
             | Message::VotersChanged { .. }
             | Message::QuorumDescribed { .. }
+            | Message::TimeResponse(_)
             | Message::NotContinued(_)
                 if !is_proved =>
             {
@@ -234,10 +234,16 @@ impl ControlEvents {
             Message::QuorumDescribed { id: DISCOVERY_ID, view } => {
                 post_to(&self.quorum, Input::Voters { by: peer, view });
             }
-            Message::QuorumDescribed { id, view } if asks_for_time(id) => {
-                post_or_drop(&self.quorum, Input::Time { by: peer, id, view });
-            }
             Message::QuorumDescribed { id, view } => self.answer(id, Answer::Quorum(view)),
+            Message::TimeRequest(request) => {
+                post_or_drop(&self.quorum, Input::TimeRequest { link, request });
+            }
+            Message::TimeResponse(response) => {
+                // A node has a say only about its own clock.
+                if response.sender == peer {
+                    post_or_drop(&self.quorum, Input::TimeResponse(response));
+                }
+            }
             Message::NotContinued(point) => {
                 post_or_drop(&self.quorum, Input::NotContinued { by: peer, point });
             }
@@ -248,8 +254,8 @@ impl ControlEvents {
             | Message::Repair { .. }
             | Message::HighWatermarks { .. }
             | Message::HighWatermarksFound { .. }
-            | Message::Transaction { .. }
-            | Message::TransactionAnswer { .. } => {}
+            | Message::BrokerQuestion { .. }
+            | Message::BrokerAnswer { .. } => {}
             Message::Ping | Message::Pong => {}
         }
         None

@@ -20,7 +20,7 @@ use kraft_model::metadata::confirmation::LeaderEpochs;
 use kraft_model::metadata::{Image, Refusal};
 use kraft_model::schemas::Standing;
 use kraft_model::{BrokerEpoch, ErrorCode, LeaderEpoch, NodeId, Offset, TopicPartition};
-use kraft_peer::{TransactionAnswer, TransactionQuestion};
+use kraft_peer::{BrokerAnswer, BrokerQuestion};
 use kraft_registry::{Broker, Router, Validator};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::spawn_local;
@@ -121,15 +121,16 @@ impl Broker for RegistryBroker {
     async fn ask(&self, broker: NodeId, question: RegistryQuestion) -> Option<RegistryAnswer> {
         let endpoint =
             self.images.borrow().endpoint(broker, &self.config.inter_broker_listener).cloned()?;
-        let time = if matches!(question, RegistryQuestion::Forward(_)) {
+        let time = if matches!(question, RegistryQuestion::Forward(_) | RegistryQuestion::Revision)
+        {
             kraft_base::limits::REGISTRY_TIME
         } else {
             QUESTION_TIME
         };
         let asking =
-            self.partitions.ask_broker(broker, &endpoint, TransactionQuestion::Registry(question));
+            self.partitions.ask_broker(broker, &endpoint, BrokerQuestion::Registry(question));
         match timeout(time, asking).await {
-            Ok(Some(TransactionAnswer::Registry(answer))) => Some(answer),
+            Ok(Some(BrokerAnswer::Registry(answer))) => Some(answer),
             _ => None,
         }
     }
@@ -170,12 +171,12 @@ impl RegistryJobs {
         let of_peers = jobs.clone();
         partitions.answer_for_registry(Arc::new(move |question| {
             let (answer, answered) = oneshot::channel();
-            if let TransactionQuestion::Registry(question) = question {
+            if let BrokerQuestion::Registry(question) = question {
                 // The channel is only closed while the process stops.
                 let _ = of_peers.send(Job::Answer(question, answer));
             }
             let stops = RegistryAnswer::LeaderEpoch(Err(ErrorCode::NotLeaderOrFollower));
-            answered.map(|it| TransactionAnswer::Registry(it.unwrap_or(stops))).boxed()
+            answered.map(|it| BrokerAnswer::Registry(it.unwrap_or(stops))).boxed()
         }));
         (RegistryJobs(jobs), received)
     }

@@ -21,7 +21,7 @@ use kraft_platform::Socket;
 use kraft_platform::stand_in::StandIn;
 use kraft_protocol::{Authorizer, Backend, Encryption, Resource};
 use kraft_registry::api::Call;
-use kraft_registry::{Gate, Hosts, Router, routes_for_hosts};
+use kraft_registry::{Gate, Hosts, Router};
 use tokio::sync::{mpsc, watch};
 
 use super::children::Children;
@@ -97,11 +97,11 @@ pub(super) fn start(
         let (time, memory_bytes) =
             (config.registry.worker_time, config.registry.worker_memory_bytes);
         let limits = kraft_isolation::Limits::of_node(time, memory_bytes);
-        let router = Rc::new(Router::with_limits(broker, limits));
+        let router = Rc::new(Router::new(broker, limits));
         let routes = |has_acls, is_local| {
             let local = LocalRegistry::of(&backend.partitions);
             let guard = Guard { backend: backend.clone(), local, has_acls };
-            routes_for_hosts(Rc::clone(&router), guard, hosts(config, is_local))
+            kraft_registry::routes(Rc::clone(&router), guard, hosts(config, is_local))
         };
         let own_routes = || routes(true, config.registry.is_local());
         let mut services =

@@ -32,9 +32,6 @@
 //! | `error` | [`StorageError`], with advice for the operator |
 //! | [`fs`] | the file system, real or simulated |
 //! | [`descriptors`], [`clock`], `limits`, `sysctl` | what the process has of its machine |
-//!
-//! Operators filter the node's log by the targets of messages. So a message that names its `target` keeps the one that
-//! releases have, wherever its file is.
 
 #![warn(unreachable_pub)]
 

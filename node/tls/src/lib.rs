@@ -32,8 +32,6 @@ pub use key::{Key, requested_key};
 pub use kraft_model::Secret;
 pub use server::{Accepted, Opening, Server, is_handshake};
 pub use settings::{ClientAuth, Invalid, KEYS, Settings};
-/// Its released name.
-pub use store::StoreLocation as Place;
 pub use store::{Identity, StoreLocation};
 pub use stream::PeerCertificates;
 pub use verify::verified;

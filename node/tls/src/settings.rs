@@ -211,11 +211,6 @@ impl Settings {
         self.key_store.is_some()
     }
 
-    /// `ssl.client.auth=required`.
-    pub fn needs_client_certificate(&self) -> bool {
-        self.client_auth == ClientAuth::Required
-    }
-
     /// Whether clients need certificates of authorities that are not named.
     pub fn lacks_authorities(&self) -> bool {
         self.client_auth != ClientAuth::None && self.trust_store.is_none()

@@ -6,7 +6,7 @@ use kraft_base::registry::ApiRequest;
 use kraft_model::Shipped;
 use kraft_model::coordinator::Fold;
 use kraft_model::schemas::Registry;
-use kraft_registry::api::{Parser, Plan, plan_with};
+use kraft_registry::api::{Parser, Plan, plan};
 use kraft_registry::codec;
 use libfuzzer_sys::fuzz_target;
 
@@ -22,7 +22,7 @@ fuzz_target!(|bytes: &[u8]| {
         }
         let mut words = line.splitn(3, ' ');
         let [method, target, body] = [(); 3].map(|()| words.next().unwrap_or_default().to_owned());
-        match plan_with(&registry, &ApiRequest { method, target, body: body.into() }, &parser) {
+        match plan(&registry, &ApiRequest { method, target, body: body.into() }, &parser) {
             Plan::Lasting(response) | Plan::Current(response) => assert!(response.status < 500),
             Plan::Change(change, _) => {
                 for record in registry.decide(&change, Shipped).expect("it was tried").records {

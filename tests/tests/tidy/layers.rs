@@ -30,7 +30,7 @@ const LAYERS: &[&[&str]] = &[
 /// Crates that only some of those above them may use.
 const USERS: &[(&str, &[&str])] = &[
     ("kraft-check", &["kraft-commands", "kraft-durability", "kraft-simulation"]),
-    ("kraft-protocol", &["kraft-node", "kraft-rare-apis", "kraft-fuzz"]),
+    ("kraft-protocol", &["kraft-node", "kraft-rare-apis", "kraft-simulation", "kraft-fuzz"]),
     ("kraft-broker", &["kraft-node"]),
     ("kraft-registry", &["kraft-node", "kraft-fuzz"]),
     ("kraft-shell", &["kraft-docker", "kraft-fuzz"]),

@@ -133,21 +133,14 @@ fn logs_use_files_only_through_the_module_fs() {
     }
 }
 
-/// A simulation sees only what goes through this crate. It has no watchdog and no names of hosts. The released
-/// `metrics::serve` takes a real socket. A schema worker is a process of its own, which no simulation starts.
+/// A simulation sees only what goes through this crate. It has no watchdog and no names of hosts.
+/// A schema worker is a process of its own, which no simulation starts.
 #[test]
 fn nodes_and_clients_use_the_network_and_threads_only_through_the_platform() {
     let is_exempt = |path: &Path| {
-        [
-            "metrics/endpoint.rs",
-            "watchdog.rs",
-            "isolation/src/serve.rs",
-            "names.rs",
-            "fake.rs",
-            "tests.rs",
-        ]
-        .iter()
-        .any(|it| path.ends_with(it))
+        ["watchdog.rs", "isolation/src/serve.rs", "names.rs", "fake.rs", "tests.rs"]
+            .iter()
+            .any(|it| path.ends_with(it))
     };
     let sources = sources_of(|it| (is_node(it) && it != "node/platform") || it == "cli/client");
     for (path, text) in sources.iter().filter(|(path, _)| !is_exempt(path)) {

@@ -25,10 +25,6 @@ const IDIOMS: [(&str, &str); 3] = [
 fn no_idiom_hides_a_name_or_a_type() {
     let mut found = Vec::new();
     for (path, text) in PLAIN.iter().flat_map(|folder| sources(&format!("{folder}/src"))) {
-        // This enum is released, and its file says so.
-        if path.ends_with("node/registry/src/api/route.rs") {
-            continue;
-        }
         for (index, line) in text.lines().enumerate() {
             for (idiom, instead) in IDIOMS.iter().filter(|(idiom, _)| line.contains(idiom)) {
                 found.push(format!(

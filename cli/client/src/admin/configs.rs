@@ -38,7 +38,6 @@ pub enum AlterOp {
 
 impl AlterOp {
     /// Returns the change as the guard's list has it. `present` may lack the key.
-    #[doc(hidden)]
     pub fn action<'a>(&'a self, present: &'a [ConfigEntry]) -> Action<'a> {
         let (key, to) = match self {
             AlterOp::Set(key, value) => (key, Some(value.as_str())),

@@ -45,7 +45,6 @@ impl NewTopic {
 /// What a new topic has, with the brokers' defaults. Brokers tell that from Kafka 2.4 on, to a
 /// client with DescribeConfigs on the topic.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct CreatedTopic {
     pub replication_factor: Option<i16>,
     pub configs: BTreeMap<String, String>,

@@ -13,7 +13,6 @@ use crate::routing::Client;
 const FLEXIBLE: i16 = 2;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Trouble {
     /// The broker's replica lacks the records at these offsets.
     Damaged(PartitionName, Range<i64>),
@@ -63,7 +62,7 @@ impl From<TroubleEntry> for Trouble {
 }
 
 impl Client {
-    /// Apache Kafka and earlier releases of kraft report none. Sent once.
+    /// Apache Kafka reports none. Sent once.
     pub async fn troubles(&self, broker: i32) -> Result<Vec<Trouble>, ClientError> {
         let connection = self.broker(broker).await?;
         if connection.version(ApiKey::DescribeLogDirs)? < FLEXIBLE {

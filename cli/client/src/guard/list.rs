@@ -38,7 +38,6 @@ impl From<Action<'_>> for Effect {
 /// One change of a cluster, with as much of its content as decides its effect. A field is `None`
 /// if the cluster does not tell, and the worst is assumed then.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Action<'a> {
     CreateTopic,
     DeleteTopic,

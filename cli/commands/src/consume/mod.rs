@@ -68,7 +68,7 @@ pub struct ConsumeArgs {
     #[arg(long, short, value_parser = begin, allow_negative_numbers = true)]
     offset: Vec<Begin>,
     /// Exit after this number of records
-    #[arg(long, short = 'n', short_alias = 'c', value_name = "N")]
+    #[arg(long, short = 'n', visible_short_alias = 'c', value_name = "N")]
     max_messages: Option<u64>,
     /// End at the present end of the log
     #[arg(long, short)]

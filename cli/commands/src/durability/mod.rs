@@ -67,7 +67,7 @@ pub struct DurabilityArgs {
     racks: Vec<String>,
     /// Assume this value of min.insync.replicas, unclean.leader.election.enable, kraft's log.flush or
     /// Kafka's flush.messages; can be given several times [default: the topic's, or 1, false, and no flushing]
-    #[arg(long, alias = "config", value_name = "KEY=VALUE", value_parser = config_value)]
+    #[arg(long, visible_alias = "config", value_name = "KEY=VALUE", value_parser = config_value)]
     set: Vec<(String, String)>,
     /// The producers' acks, which no cluster knows
     #[arg(long, value_enum, default_value = "all", allow_negative_numbers = true)]

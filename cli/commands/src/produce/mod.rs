@@ -50,7 +50,7 @@ pub struct ProduceArgs {
 /// How to produce; the same for `bench`.
 #[derive(Debug, clap::Args)]
 pub struct ProducerArgs {
-    /// Replicas that must acknowledge a batch: 0 none, 1 the leader, all the whole ISR
+    /// Replicas that must acknowledge a batch: 0 or none, 1 or leader, all or -1 for the whole ISR
     #[arg(long, value_enum, default_value = "all")]
     acks: AcksArg,
     /// The compression codec of the batches

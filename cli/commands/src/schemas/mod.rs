@@ -41,7 +41,7 @@ pub struct SchemasArgs {
 #[derive(Debug, clap::Subcommand)]
 enum SchemasCommand {
     /// List the subjects with their latest versions
-    #[command(alias = "ls")]
+    #[command(visible_alias = "ls")]
     List,
     /// Print a schema. A file is printed in the form in which a registry stores it
     Show {
@@ -60,7 +60,7 @@ enum SchemasCommand {
     /// Register a file (.avsc, .proto or .json) or all schemas of a directory, and the files that they import
     Register(RegisterArgs),
     /// Delete a subject or one of its versions. Its records can still be decoded
-    #[command(alias = "rm")]
+    #[command(visible_alias = "rm")]
     Delete {
         /// The subject, such as orders-value
         subject: String,

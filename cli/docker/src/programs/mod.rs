@@ -99,15 +99,11 @@ impl kraft_shell::Image for Programs {
 /// `engine_pid` is the process that has started this one. `is_tool` says whether kraft has one of
 /// Kafka's tools under a name.
 pub fn run(engine_pid: i32, command: &[String], is_tool: fn(&str) -> bool) -> Result<(), Failure> {
-    let Some(container) = StandIn::of_this_process() else {
+    let (Some(container), Ok(image_name)) = (StandIn::of_this_process(), env::var(launch::IMAGE))
+    else {
         return Err(Failure::usage("only 'kraft run --docker-api' starts this command"));
     };
     let failed = || "cannot start the container's shell".to_owned();
-    let Ok(image_name) = env::var(launch::IMAGE) else {
-        return Err(Failure::new(failed())
-            .because("an earlier version of kraft runs its engine")
-            .next("end that with 'kraft compose down' or 'kraft down --docker-api', and start it again"));
-    };
     let is_first_process = getpgrp() == getpid();
     if is_first_process {
         survive_hangup()?;

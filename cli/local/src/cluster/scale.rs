@@ -212,7 +212,7 @@ async fn publish(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
         tokio::time::sleep(POLL).await;
     }
     Err(Failure::new("the cluster's supervisor does not follow the change")
-        .because("it has ended or is of an older release; 'kraft down' and 'kraft up' replace it"))
+        .because("it has ended or hangs; 'kraft down' and 'kraft up' replace it"))
 }
 
 /// Until a new broker serves clients, and the other brokers that respond know that.

@@ -85,7 +85,7 @@ struct Running {
 
 struct Signals {
     child: SignalStream,
-    /// `cluster.json` has changed. Releases that cannot follow it ignore this signal.
+    /// `cluster.json` has changed.
     nodes: SignalStream,
     interrupt: SignalStream,
     terminate: SignalStream,

@@ -16,7 +16,6 @@ mod acknowledged;
 mod broker_dirs;
 mod data;
 mod entry;
-mod first_names;
 mod history;
 mod losses;
 mod metadata;
@@ -33,7 +32,6 @@ use kraft_base::ledger::{Ledger, ledger_dir};
 use kraft_model::Offset;
 use kraft_storage::Depth;
 
-pub use first_names::with_first_names;
 pub use history::{Decision, history};
 pub use losses::Loss;
 use patience::Patience;

@@ -6,7 +6,7 @@ use kraft_model::access::Principal;
 use kraft_storage::clock::now_ms;
 use serde_json::Value;
 
-use crate::date::iso;
+use kraft_text::date::iso;
 
 /// Longer texts are cut, because clients choose most of them.
 pub const TEXT_BYTES: usize = 1024;

@@ -113,9 +113,4 @@ impl Faults {
             }
         }
     }
-
-    /// The released name of [`Faults::do_maintenance`].
-    pub async fn do_chores(&self, work: impl AsyncFn(&MaintenanceRequest) -> Done) {
-        self.do_maintenance(work).await;
-    }
 }

@@ -43,8 +43,6 @@ pub use crate::partitions::Compacted;
 pub use crate::tap::{HeldApi, Subject};
 pub use answers::Refused;
 pub use holds::Hold;
-/// Its released name.
-pub use maintenance::MaintenanceRequest as Chore;
 pub use maintenance::{Done, MaintenanceRequest};
 pub use members::Presence;
 pub use orders::{Answer, FaultyApi, Orders};

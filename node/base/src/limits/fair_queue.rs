@@ -63,9 +63,6 @@ pub struct QueueSlot {
     _permit: Option<OwnedSemaphorePermit>,
 }
 
-/// Its released name.
-pub use QueueSlot as Place;
-
 pub type Sender<T> = mpsc::UnboundedSender<(QueueSlot, T)>;
 
 /// The items of one requester.

@@ -15,8 +15,6 @@ mod reader;
 mod tests;
 mod writer;
 
-/// Its released name.
-pub use event::NamedPartition as Place;
 pub use event::{Appended, Entry, Event, Exchange, NamedPartition, Offer, Read, TapKind};
 pub use held::{HeldApi, Subject};
 pub use reader::TapReader;

@@ -10,7 +10,7 @@ use kraft_model::metadata::confirmation::LeaderEpochs;
 use kraft_model::replica::{Marker, Origin};
 use kraft_model::transaction::{Producer, TRANSACTIONS_TOPIC, partition_of};
 use kraft_model::{ErrorCode, NodeId, TopicPartition, group};
-use kraft_peer::{MarkerOrder, TransactionAnswer, TransactionQuestion};
+use kraft_peer::{BrokerAnswer, BrokerQuestion, MarkerOrder};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
@@ -90,8 +90,8 @@ impl Brokers {
     pub(super) async fn ask(
         &self,
         broker: NodeId,
-        question: TransactionQuestion,
-    ) -> Option<TransactionAnswer> {
+        question: BrokerQuestion,
+    ) -> Option<BrokerAnswer> {
         let endpoint = self.images.borrow().endpoint(broker, &self.listener).cloned()?;
         let begun = Instant::now();
         let answer = async {

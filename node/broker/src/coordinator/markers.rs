@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use kraft_base::limits::MESSAGE_PARTITIONS;
 use kraft_model::transaction::{Marker, Notice, Outcome, destination};
 use kraft_model::{ErrorCode, NodeId, TopicPartition, replica};
-use kraft_peer::{MarkerOrder, TransactionAnswer, TransactionQuestion};
+use kraft_peer::{BrokerAnswer, BrokerQuestion, MarkerOrder};
 use tokio::sync::mpsc;
 
 use super::Coordinators;
@@ -54,8 +54,8 @@ impl MarkerWriter {
             None => None,
             Some(leader) if leader == self.brokers.me => Some(self.brokers.write(&orders).await),
             Some(leader) => {
-                match self.brokers.ask(leader, TransactionQuestion::Write(orders)).await {
-                    Some(TransactionAnswer::Written(results)) => Some(results),
+                match self.brokers.ask(leader, BrokerQuestion::WriteMarkers(orders)).await {
+                    Some(BrokerAnswer::MarkersWritten(results)) => Some(results),
                     _ => None,
                 }
             }
@@ -147,8 +147,8 @@ mod tests {
         for Batch { orders, receivers } in batches.0 {
             assert_eq!(orders.len(), receivers.len());
             sent += orders.len();
-            let bytes = cbor::encode(&TransactionQuestion::Write(orders)).expect("a message");
-            cbor::decode::<TransactionQuestion>(&bytes).expect("it is within the limits");
+            let bytes = cbor::encode(&BrokerQuestion::WriteMarkers(orders)).expect("a message");
+            cbor::decode::<BrokerQuestion>(&bytes).expect("it is within the limits");
         }
         assert_eq!(sent, 14_000);
     }

@@ -12,7 +12,7 @@ use kraft_model::group::share::{ShareRequest, ShareResponse};
 use kraft_model::group::{OFFSETS_TOPIC, Request, Response};
 use kraft_model::share::{Acknowledgement, Reset, Settings};
 use kraft_model::{ErrorCode, LeaderEpoch, NodeId, Offset, TopicPartition};
-use kraft_peer::{ShareQuestion, TransactionAnswer, TransactionQuestion};
+use kraft_peer::{BrokerAnswer, BrokerQuestion, ShareQuestion};
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
@@ -75,7 +75,7 @@ impl ShareLeader for Leader {
             let asked =
                 self.brokers.ask_share(leader?, group, ShareQuestion::Standings(part.to_vec()));
             match timeout(METRICS_PEER_TIME, asked).await {
-                Ok(Some(TransactionAnswer::Standings(found))) => Some(found),
+                Ok(Some(BrokerAnswer::Standings(found))) => Some(found),
                 _ => None,
             }
         };
@@ -143,10 +143,10 @@ impl Brokers {
         use ErrorCode::{FencedLeaderEpoch, FencedStateEpoch, GroupIdNotFound};
         let (_, coordinator) = self.place_in(OFFSETS_TOPIC, group)?;
         match self.ask_share(coordinator?, group, question).await? {
-            TransactionAnswer::Loaded(Ok(store)) => Some(CoordinatorAnswer::Loaded(store)),
-            TransactionAnswer::Stored(Ok(())) => Some(CoordinatorAnswer::Stored),
-            TransactionAnswer::Loaded(Err(FencedLeaderEpoch | GroupIdNotFound))
-            | TransactionAnswer::Stored(Err(FencedStateEpoch | GroupIdNotFound)) => {
+            BrokerAnswer::Loaded(Ok(store)) => Some(CoordinatorAnswer::Loaded(store)),
+            BrokerAnswer::Stored(Ok(())) => Some(CoordinatorAnswer::Stored),
+            BrokerAnswer::Loaded(Err(FencedLeaderEpoch | GroupIdNotFound))
+            | BrokerAnswer::Stored(Err(FencedStateEpoch | GroupIdNotFound)) => {
                 Some(CoordinatorAnswer::Refused)
             }
             _ => None,
@@ -158,11 +158,11 @@ impl Brokers {
         broker: NodeId,
         group: &str,
         question: ShareQuestion,
-    ) -> Option<TransactionAnswer> {
+    ) -> Option<BrokerAnswer> {
         let group = group.to_owned();
         match broker == self.me {
             true => Some(self.answer_share(group, question).await),
-            false => self.ask(broker, TransactionQuestion::Share { group, question }).await,
+            false => self.ask(broker, BrokerQuestion::Share { group, question }).await,
         }
     }
 
@@ -170,22 +170,22 @@ impl Brokers {
         &self,
         group: String,
         question: ShareQuestion,
-    ) -> TransactionAnswer {
+    ) -> BrokerAnswer {
         match question {
             ShareQuestion::Load { partition, epoch, start } => {
                 let response =
                     self.decide(group, ShareRequest::Load { partition, epoch, start }).await;
-                TransactionAnswer::Loaded(response.and_then(|response| match response {
+                BrokerAnswer::Loaded(response.and_then(|response| match response {
                     ShareResponse::Loaded(store) => Ok(store),
                     _ => Err(ErrorCode::UnknownServerError),
                 }))
             }
             ShareQuestion::Store { partition, store } => {
                 let response = self.decide(group, ShareRequest::Store { partition, store }).await;
-                TransactionAnswer::Stored(response.map(drop))
+                BrokerAnswer::Stored(response.map(drop))
             }
             ShareQuestion::Standings(partitions) => {
-                TransactionAnswer::Standings(self.partitions.standings(&group, partitions).await)
+                BrokerAnswer::Standings(self.partitions.standings(&group, partitions).await)
             }
         }
     }

@@ -10,7 +10,7 @@ use kraft_model::transaction::{
     Request, Response, TransactionConfig, TransactionService, TransactionState, check_partitions,
 };
 use kraft_model::{ErrorCode, NodeId, Shipped, TopicPartition};
-use kraft_peer::{TransactionAnswer, TransactionQuestion};
+use kraft_peer::{BrokerAnswer, BrokerQuestion};
 use tokio::sync::mpsc;
 
 use super::brokers::Brokers;
@@ -133,9 +133,9 @@ impl TransactionCoordinators {
             return self.ask_partition(from, partition, request).await;
         }
         let leader = leader.ok_or(ErrorCode::CoordinatorNotAvailable)?;
-        let question = TransactionQuestion::Coordinator { partition, request };
+        let question = BrokerQuestion::Transaction { partition, request };
         match self.brokers.ask(leader, question).await {
-            Some(TransactionAnswer::Coordinator(response)) => response,
+            Some(BrokerAnswer::Transaction(response)) => response,
             _ => Err(ErrorCode::CoordinatorNotAvailable),
         }
     }
@@ -154,21 +154,21 @@ impl TransactionCoordinators {
     }
 
     /// Answers another broker.
-    async fn answer(&self, question: TransactionQuestion) -> TransactionAnswer {
+    async fn answer(&self, question: BrokerQuestion) -> BrokerAnswer {
         match question {
-            TransactionQuestion::Coordinator { partition, request } => {
+            BrokerQuestion::Transaction { partition, request } => {
                 let from = &self.brokers.requester;
-                TransactionAnswer::Coordinator(self.ask_partition(from, partition, request).await)
+                BrokerAnswer::Transaction(self.ask_partition(from, partition, request).await)
             }
-            TransactionQuestion::Share { group, question } => {
+            BrokerQuestion::Share { group, question } => {
                 self.brokers.answer_share(group, question).await
             }
             // The router has passed these elsewhere.
-            TransactionQuestion::Registry(_) => {
-                TransactionAnswer::Coordinator(Err(ErrorCode::NotCoordinator))
+            BrokerQuestion::Registry(_) => {
+                BrokerAnswer::Transaction(Err(ErrorCode::NotCoordinator))
             }
-            TransactionQuestion::Write(orders) => {
-                TransactionAnswer::Written(self.brokers.write(&orders).await)
+            BrokerQuestion::WriteMarkers(orders) => {
+                BrokerAnswer::MarkersWritten(self.brokers.write(&orders).await)
             }
         }
     }

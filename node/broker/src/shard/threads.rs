@@ -37,12 +37,6 @@ impl ShardThreads {
         ShardThreads { pool, ..self }
     }
 
-    /// The released name of [`ShardThreads::in_pool`].
-    #[must_use]
-    pub fn in_crew(self, pool: WorkerPool) -> ShardThreads {
-        self.in_pool(pool)
-    }
-
     /// Receives the messages of other brokers from the links.
     pub fn router(&self) -> Arc<ReplicationRouter> {
         Arc::clone(&self.router)

@@ -1,27 +1,19 @@
 //! Finds the time of the cluster (W1). The active controller asks all nodes for their wall clocks, and they ask it for the
 //! result.
-//!
-//! Both requests are DescribeQuorum. Its id has the kind of request, and the monotonic time at which it was sent. The
-//! response has no voters, and its sender as the only observer.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use actix::Context;
 use kraft_base::cluster_clock::ClusterClock;
-use kraft_base::quorum_view::{QuorumView, VoterView};
+use kraft_model::NodeId;
 use kraft_model::collect::CollectByInsert;
 use kraft_model::time::{Poll, Time};
-use kraft_model::{NodeId, Offset};
-use kraft_peer::{LinkId, Message};
+use kraft_peer::{Clock, LinkId, Message, TimeRequest, TimeResponse};
 use tracing::{info, warn};
 
 use super::QuorumActor;
 use super::timers::TimerKey;
-
-/// The bits in the ids of the two requests. Other requests count from 0.
-const WALL_CLOCK: u64 = 1 << 62;
-const CLUSTER_TIME: u64 = 1 << 61;
 
 /// The time between two requests.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -29,11 +21,6 @@ const UNCONFIRMED_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A process without a confirmed time warns after this. Before, the other nodes may be starting.
 const PATIENCE_MS: i64 = 30_000;
-
-/// Whether the DescribeQuorum with this id is about the time.
-pub fn asks_for_time(id: u64) -> bool {
-    id & (WALL_CLOCK | CLUSTER_TIME) != 0
-}
 
 pub(super) struct Clocks {
     clock: ClusterClock,
@@ -71,51 +58,49 @@ impl QuorumActor {
 
     /// Sends the request that this node has for `peer`, if any.
     pub(super) fn ask_for_time(&self, peer: NodeId) {
-        let kind = match self.quorum.leader() {
-            _ if self.quorum.is_leader() => WALL_CLOCK,
-            Some(leader) if leader == peer => CLUSTER_TIME,
+        let clock = match self.quorum.leader() {
+            _ if self.quorum.is_leader() => Clock::Wall,
+            Some(leader) if leader == peer => Clock::Cluster,
             _ => return,
         };
-        let id = kind | self.clocks.clock.read().steady_ms.unsigned_abs();
+        let request = TimeRequest { clock, sent_ms: self.clocks.clock.read().steady_ms };
         let links = self.up.iter().filter(|(_, up)| up.peer == peer && up.is_proved);
         if let Some(link) = links.map(|(link, _)| *link).max_by_key(|link| link.0) {
             // A lost request is repeated in the next round.
-            let _ = self.links.reply(link, Message::DescribeQuorum { id });
+            let _ = self.links.reply(link, Message::TimeRequest(request));
         }
     }
 
-    pub(super) fn tell_time(&self, link: LinkId, id: u64) {
-        let time = match id & WALL_CLOCK != 0 {
-            true => Time { ms: self.clocks.clock.read().wall_ms, is_confirmed: false },
-            false if self.quorum.is_leader() => self.poll_result(false),
-            false => return,
+    pub(super) fn tell_time(&self, link: LinkId, request: TimeRequest) {
+        let time = match request.clock {
+            Clock::Wall => Time { ms: self.clocks.clock.read().wall_ms, is_confirmed: false },
+            Clock::Cluster if self.quorum.is_leader() => self.poll_result(false),
+            Clock::Cluster => return,
         };
-        let me = VoterView {
-            id: self.me.id,
+        let response = TimeResponse {
+            request,
+            time,
+            sender: self.me.id,
             directory: self.me.directory,
-            end: Offset(-1),
-            last_fetch_ms: time.ms,
-            last_caught_up_ms: time.confirmed().unwrap_or(-1),
-            controller: self.config.roles.controller,
-            endpoints: Vec::new(),
+            is_controller: self.config.roles.controller,
         };
-        let view = QuorumView { observers: vec![me], ..QuorumView::default() };
         // The other node asks again.
-        let _ = self.links.reply(link, Message::QuorumDescribed { id, view });
+        let _ = self.links.reply(link, Message::TimeResponse(response));
     }
 
-    /// The response of `by` to the request with this id.
-    pub(super) fn on_time(&mut self, by: NodeId, id: u64, view: &QuorumView) {
-        let (own, asked_ms) = (self.clocks.clock.read(), (id % CLUSTER_TIME) as i64);
-        let Some(sender) = view.observers.first().filter(|it| it.id == by) else { return };
-        let time = Time { ms: sender.last_fetch_ms, is_confirmed: sender.last_caught_up_ms >= 0 };
-        if id & WALL_CLOCK != 0 {
-            self.clocks.poll.hear(by, time.ms, asked_ms, own.steady_ms);
-            if !self.clocks.clock.now().is_confirmed {
-                self.count_clocks();
+    pub(super) fn on_time(&mut self, TimeResponse { request, time, sender, .. }: TimeResponse) {
+        match request.clock {
+            Clock::Wall => {
+                let now_ms = self.clocks.clock.read().steady_ms;
+                self.clocks.poll.hear(sender, time.ms, request.sent_ms, now_ms);
+                if !self.clocks.clock.now().is_confirmed {
+                    self.count_clocks();
+                }
             }
-        } else if self.quorum.leader() == Some(by) {
-            self.clocks.clock.learn(time, asked_ms);
+            Clock::Cluster if self.quorum.leader() == Some(sender) => {
+                self.clocks.clock.learn(time, request.sent_ms);
+            }
+            Clock::Cluster => {}
         }
     }
 

@@ -8,7 +8,7 @@ use super::voters::Requester;
 use super::{QuorumActor, Up, Work};
 use kraft_base::quorum_view::QuorumView;
 use kraft_config::Roles;
-use kraft_peer::{Endpoint, LinkId};
+use kraft_peer::{Endpoint, LinkId, TimeRequest, TimeResponse};
 use kraft_records::Records;
 use kraft_storage::VoterEndpoint;
 
@@ -71,12 +71,12 @@ pub enum Input {
     },
     /// The node stops: resign, so that the other controllers elect a leader at once.
     Resign,
-    /// The response to a DescribeQuorum that [asks for the time](super::asks_for_time).
-    Time {
-        by: NodeId,
-        id: u64,
-        view: QuorumView,
+    /// W1: another node asks for the time.
+    TimeRequest {
+        link: LinkId,
+        request: TimeRequest,
     },
+    TimeResponse(TimeResponse),
     /// W3: time is skipped, in which these brokers are silent. The active controller answers with those that it fences.
     Skip {
         brokers: Vec<NodeId>,
@@ -131,10 +131,8 @@ impl Handler<Input> for QuorumActor {
                 // The receiver may have stopped waiting.
                 let _ = answer.send(self.describe());
             }
-            Input::DescribeRemote { link, id } if super::asks_for_time(id) => {
-                self.tell_time(link, id)
-            }
-            Input::Time { by, id, view } => self.on_time(by, id, &view),
+            Input::TimeRequest { link, request } => self.tell_time(link, request),
+            Input::TimeResponse(response) => self.on_time(response),
             Input::DescribeRemote { link, id } => {
                 let view = self.describe();
                 replies::respond(

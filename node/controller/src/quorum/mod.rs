@@ -63,7 +63,6 @@ use replies::Sender;
 use timers::TimerKey;
 use voters::Changes;
 
-pub use clocks::asks_for_time;
 pub use discovery::DISCOVERY_ID;
 pub use input::Input;
 pub use voters::Requester;

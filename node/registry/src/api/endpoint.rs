@@ -9,7 +9,7 @@ use crate::guid::parse_guid;
 
 /// What a request asks for. Subjects and scopes are in their stored form, with their context.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum Endpoint {
+pub enum Endpoint {
     Root,
     SchemaTypes,
     ClusterId,
@@ -61,7 +61,7 @@ pub(super) enum Endpoint {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum WhichVersion {
+pub enum WhichVersion {
     Latest,
     Number(i32),
 }
@@ -78,7 +78,7 @@ impl WhichVersion {
 
 /// The versions that a check of compatibility compares a schema with.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Against {
+pub enum Against {
     /// The subject's compatibility level chooses them, as it does for a registration.
     VersionsOfLevel,
     Version(WhichVersion),
@@ -109,6 +109,18 @@ pub enum Verb {
 }
 
 impl Endpoint {
+    /// Whether the request may change the registry, and so needs the permission to write.
+    pub(crate) fn is_change(&self) -> bool {
+        match self {
+            Endpoint::Register { .. }
+            | Endpoint::DeleteSubject { .. }
+            | Endpoint::DeleteVersion { .. }
+            | Endpoint::DeleteContext { .. } => true,
+            Endpoint::Config { verb, .. } | Endpoint::Mode { verb, .. } => *verb != Verb::Get,
+            _ => false,
+        }
+    }
+
     /// Finds the endpoint for the segments of a path. Subjects without a context are in `context`.
     pub(super) fn of(method: &str, path: &[&str], context: &str) -> Result<Endpoint, Error> {
         if let Some(endpoint) = find(method, path, context)? {

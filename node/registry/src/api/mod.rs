@@ -27,7 +27,6 @@ mod parser;
 mod proposal;
 mod reads;
 mod registration;
-mod route;
 mod settings;
 #[cfg(test)]
 mod tests;
@@ -39,10 +38,9 @@ use kraft_model::schemas::{Change, Outcome, Registry};
 use serde_json::{Value as Json, json};
 
 pub use call::Call;
-use endpoint::Endpoint;
+pub use endpoint::Endpoint;
 pub use error::Error;
 pub use parser::Parser;
-pub use route::Route;
 
 /// What the leader must do to answer a request.
 pub enum Plan {
@@ -76,32 +74,23 @@ pub fn ok(json: &Json) -> ApiResponse {
 }
 
 /// Responds to a request that needs no state, and so no leader. Returns `None` for all others.
-pub fn constant(route: &Route, cluster: &str) -> Option<ApiResponse> {
-    let body = match route {
-        Route::Root => json!({}),
-        Route::Types => json!(["JSON", "PROTOBUF", "AVRO"]),
-        Route::ClusterId => json!({"id": "", "scope": {
+pub fn constant(endpoint: &Endpoint, cluster: &str) -> Option<ApiResponse> {
+    let body = match endpoint {
+        Endpoint::Root => json!({}),
+        Endpoint::SchemaTypes => json!(["JSON", "PROTOBUF", "AVRO"]),
+        Endpoint::ClusterId => json!({"id": "", "scope": {
             "path": [], "clusters": {"kafka-cluster": cluster, "schema-registry-cluster": "schema-registry"},
         }}),
-        Route::ServerVersion => json!({"version": env!("CARGO_PKG_VERSION"), "commitId": "kraft"}),
+        Endpoint::ServerVersion => {
+            json!({"version": env!("CARGO_PKG_VERSION"), "commitId": "kraft"})
+        }
         _ => return None,
     };
     Some(ok(&body))
 }
 
-/// A default [`Parser`], with the schemas that it has parsed for [`plan`].
-#[derive(Default)]
-pub struct Forms {
-    parser: Parser,
-}
-
-/// This is [`plan_with`] a default parser.
-pub fn plan(registry: &Registry, request: &ApiRequest, forms: &Forms) -> Plan {
-    plan_with(registry, request, &forms.parser)
-}
-
 /// Plans a request. This blocks while a worker parses or compares schemas.
-pub fn plan_with(registry: &Registry, request: &ApiRequest, parser: &Parser) -> Plan {
+pub fn plan(registry: &Registry, request: &ApiRequest, parser: &Parser) -> Plan {
     let plan = Call::of(request)
         .and_then(|call| dispatch(Request { registry, call: &call, body: &request.body, parser }));
     // An error such as "not found" may come from an old state too.

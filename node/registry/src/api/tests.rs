@@ -38,7 +38,7 @@ impl Story {
             target: target.into(),
             body: Bytes::from(body.to_string()),
         };
-        match plan_with(&self.registry, &request, &self.parser) {
+        match plan(&self.registry, &request, &self.parser) {
             Plan::Current(ApiResponse { status: 204, .. }) => Json::Null,
             Plan::Lasting(response) | Plan::Current(response) => {
                 serde_json::from_slice(&response.body).expect("JSON")

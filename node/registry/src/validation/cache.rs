@@ -35,8 +35,7 @@ struct WithImports {
     schema: String,
     /// Each import is a pair of its name and its text.
     imports: Vec<(String, String)>,
-    /// The [`Import::importers`] of each. A leader of an earlier release does not send them.
-    #[serde(default)]
+    /// The [`Import::importers`] of each.
     importers: Vec<Vec<usize>>,
 }
 
@@ -51,10 +50,8 @@ impl Registered {
                 Ok(response) => response,
                 Err(why) => return Ok(Registered::Unparsable(why.to_string())),
             };
-        let mut importers = importers.into_iter();
-        let import =
-            |(name, text)| Import { name, text, importers: importers.next().unwrap_or_default() };
-        let imports = imports.into_iter().map(import).collect();
+        let import = |((name, text), importers)| Import { name, text, importers };
+        let imports = imports.into_iter().zip(importers).map(import).collect();
         let source = Source { format: schema_type, text: schema, imports, is_stored: true };
         match Schema::parse(workers, source) {
             Ok(schema) => Ok(Registered::Parsed(schema)),

@@ -8,7 +8,7 @@ use fastrand::Rng;
 use kraft_model::metadata::{AlterPartition, BrokerHeartbeat, IsrProposal, Request};
 use kraft_model::raft::{BeginQuorumEpoch, EndQuorumEpoch, Message, Vote};
 use kraft_model::{Epoch, NodeId, Offset, ReplicaKey};
-use kraft_node::peer;
+use kraft_peer as peer;
 use kraft_records::Records;
 
 use super::Cluster;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use kraft_node::limits::CLEANER_REST;
+use kraft_base::limits::CLEANER_REST;
 
 use super::{Cluster, Failure};
 use crate::compaction::find_uncompacted;

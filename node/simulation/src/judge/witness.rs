@@ -6,8 +6,8 @@ use kraft_model::metadata::{Controller, Record};
 use kraft_model::raft::{self, Message, Quorum, RaftLog};
 use kraft_model::replica::{self, Replica};
 use kraft_model::{BrokerEpoch, NodeId, Offset, Shipped, TopicPartition};
-use kraft_node::actor::witness::Witness;
-use kraft_node::peer::Links;
+use kraft_peer::Links;
+use kraft_peer::witness::Witness;
 use kraft_records::Records;
 use kraft_storage::{MetadataLog, PartitionLog};
 

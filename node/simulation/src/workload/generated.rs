@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use bytes::{BufMut, Bytes, BytesMut};
 use kraft_client::{Client, NewTopic};
-use kraft_node::kafka::{Api, Row, TABLE, Values, Visitor, decode};
+use kraft_protocol::{Api, Row, TABLE, Values, Visitor, decode};
 use kraft_records::{BatchBuilder, Codec, Identity};
 use proto_kafka::messages::ApiKey;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
+use kraft_base::faults::{Done, MaintenanceRequest, Orders};
 use kraft_client::{Client, ClientError, NewTopic};
-use kraft_node::faults::{Done, MaintenanceRequest, Orders};
 use tokio::time::{Instant, sleep};
 
 use super::{Workload, count, create, producer, retry};

@@ -5,11 +5,11 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use kraft_config::NodeConfig;
 use kraft_model::log::Log;
 use kraft_model::{
     BrokerEpoch, ClusterId, DirectoryId, NodeId, Offset, ReplicaKey, TopicPartition,
 };
-use kraft_node::config::NodeConfig;
 use kraft_node::supervisor::Identity;
 use kraft_storage::{
     DirectoryState, FoundLog, LogConfig, LogDirectory, LogManager, Mark, MetaProperties, VoterNode,

@@ -1,7 +1,6 @@
 //! Checks for the operators of several hosts: whether a rolling restart may continue, and whether the
-//! clocks and racks of the nodes fit together. They only report. No decision of the protocol uses them.
+//! racks of the nodes fit together. They only report. No decision of the protocol uses them.
 
-pub mod clocks;
 pub mod racks;
 pub mod settled;
 #[cfg(test)]

@@ -5,7 +5,6 @@ use kraft_base::quorum_view::{QuorumView, VoterView};
 use kraft_model::metadata::{Broker, Image};
 use kraft_model::{BrokerEpoch, DirectoryId, Epoch, Incarnation, NodeId, Offset};
 
-use super::clocks::ahead_ms;
 use super::racks::lacks_rack;
 use super::settled::{Unsettled, check_replicas, check_voters};
 
@@ -25,14 +24,6 @@ fn broker(id: i32, rack: Option<&str>) -> Broker {
 
 fn image(brokers: [Broker; 2]) -> Image {
     Image { brokers: brokers.map(|it| (it.id, Arc::new(it))).into(), ..Image::default() }
-}
-
-#[test]
-fn a_slow_response_is_no_difference_of_clocks() {
-    assert_eq!(ahead_ms(10_000..=30_000, 29_000), 0);
-    assert_eq!(ahead_ms(10_000..=30_000, 4_000), 6_000);
-    assert_eq!(ahead_ms(10_000..=30_000, 36_000), -6_000);
-    assert_eq!(ahead_ms(10_000..=30_000, i64::MIN), i64::MAX);
 }
 
 #[test]

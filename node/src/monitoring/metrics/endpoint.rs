@@ -6,7 +6,6 @@ use hyper::StatusCode;
 use kraft_base::http::{Limits, Request, Response, Routes, Service, line, response};
 use kraft_base::limits::{METRICS_CONNECTIONS, METRICS_TIME};
 use kraft_platform::Listener;
-use tokio::net::TcpListener;
 
 use super::Metrics;
 use crate::monitoring::hosts::settled::Unsettled;
@@ -61,11 +60,7 @@ fn probed(verdict: Result<(), Unsettled>) -> Response {
 /// Serves `/metrics` and the probes until the task is dropped. If there are more connections than
 /// [`METRICS_CONNECTIONS`], the oldest are closed: a probe gets its response at once, even if
 /// others never complete their request.
-pub async fn serve(listener: TcpListener, metrics: Arc<Metrics>, allow_plaintext: bool) {
-    serve_on(Listener::Tcp(listener), metrics, allow_plaintext).await;
-}
-
-pub(crate) async fn serve_on(listener: Listener, metrics: Arc<Metrics>, allow_plaintext: bool) {
+pub(crate) async fn serve(listener: Listener, metrics: Arc<Metrics>, allow_plaintext: bool) {
     let limits = Limits {
         connections: METRICS_CONNECTIONS,
         head_time: None,
@@ -78,7 +73,7 @@ pub(crate) async fn serve_on(listener: Listener, metrics: Arc<Metrics>, allow_pl
 #[cfg(test)]
 mod tests {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
-    use tokio::net::TcpStream;
+    use tokio::net::{TcpListener, TcpStream};
     use tokio::task::LocalSet;
 
     use super::*;
@@ -91,7 +86,7 @@ mod tests {
     async fn probe_among_many() {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
         let address = listener.local_addr().expect("it is bound");
-        actix_rt::spawn(serve(listener, Arc::default(), false));
+        actix_rt::spawn(serve(Listener::Tcp(listener), Arc::default(), false));
         let mut greedy = Vec::new();
         for _ in 0..3 * METRICS_CONNECTIONS {
             let mut stream = TcpStream::connect(address).await.expect("it listens");

@@ -4,7 +4,7 @@ use kraft_base::faults::{Faults, FaultyApi};
 use kraft_base::registry::ApiResponse;
 use kraft_base::tap::{Event, Sender, TapKind};
 use kraft_broker::shard::Partitions;
-use kraft_registry::api::{Call, Error, Route};
+use kraft_registry::api::{Call, Endpoint, Error};
 
 /// Who the report names for a refused registration. HTTP has no client id.
 const CLIENT: &str = "a client of the schema registry";
@@ -22,12 +22,12 @@ impl LocalRegistry {
         call: &Call,
         execute: impl Future<Output = ApiResponse>,
     ) -> ApiResponse {
-        let (api, name) = match &call.route {
-            Route::Register(subject) => (FaultyApi::RegisterSchema, subject.clone()),
-            Route::LookUp(subject) | Route::Version(subject, ..) => {
+        let (api, name) = match &call.endpoint {
+            Endpoint::Register { subject } => (FaultyApi::RegisterSchema, subject.clone()),
+            Endpoint::LookUp { subject } | Endpoint::SubjectVersion { subject, .. } => {
                 (FaultyApi::FetchSchema, subject.clone())
             }
-            Route::Schema(id, _) => (FaultyApi::FetchSchema, id.to_string()),
+            Endpoint::SchemaById { id, .. } => (FaultyApi::FetchSchema, id.to_string()),
             _ => return execute.await,
         };
         let names = [&name, call.parameter("subject").unwrap_or(&name)];

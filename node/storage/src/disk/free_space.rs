@@ -39,7 +39,7 @@ pub fn ensure_free_space(dirs: &[&Path]) -> Result<(), StorageError> {
             // If this fails, the next reservation has the error.
             drop_ballast(dir);
             found = reserve(dir).inspect(|()| {
-                tracing::warn!(target: "kraft_storage::free_space", dir = %dir.display(), "the disk is full: this node starts in the space of its ballast file");
+                tracing::warn!(dir = %dir.display(), "the disk is full: this node starts in the space of its ballast file");
             });
         }
         found?;

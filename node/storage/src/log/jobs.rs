@@ -109,7 +109,7 @@ impl FlushJob {
         if let Some(Err(error)) =
             self.resume_point.map(|job| job.run(place, &self.limit, self.expired))
         {
-            tracing::debug!(target: "kraft_storage::jobs", log = %place.dir().display(), %error, "no resume point was written");
+            tracing::debug!(log = %place.dir().display(), %error, "no resume point was written");
         }
         Ok(Flushed { end: self.end, limit: self.limit })
     }

@@ -9,7 +9,6 @@ use crate::fs::File;
 /// Whole, checked batches in the page cache. Their file stays open as long as this exists, even if its segment is deleted.
 /// A truncation can remove them, but never puts others in their place.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct FileRange {
     pub file: Arc<File>,
     pub position: u64,

@@ -31,6 +31,6 @@ pub(crate) fn restore(place: &LogPath, topic: TopicId) -> io::Result<()> {
         return Ok(());
     }
     place.replace_file(NAME, right.as_bytes())?;
-    tracing::warn!(target: "kraft_storage::topic_file", log = %place.dir().display(), "{NAME} was damaged, and is written again");
+    tracing::warn!(log = %place.dir().display(), "{NAME} was damaged, and is written again");
     Ok(())
 }

@@ -80,7 +80,7 @@ impl DeleteTruncationNotes {
             if let Err(error) = self.place.within(|dir| fs::remove_file(dir.join(&name)))
                 && error.kind() != io::ErrorKind::NotFound
             {
-                tracing::warn!(target: "kraft_storage::truncation_notes", log = %self.place.dir().display(), name, %error, "cannot delete");
+                tracing::warn!(log = %self.place.dir().display(), name, %error, "cannot delete");
             }
         }
     }

@@ -27,10 +27,6 @@ pub const TOPIC_PATTERN_BYTES: usize = 256 * 1024;
 /// of topics. Usual ones need a few thousand.
 pub const TOPIC_PATTERN_STEPS: usize = 256_000_000;
 
-/// Bytes of a group's name unless `coordinator.id.max.bytes` is set: it is part of each of the group's records, one for
-/// each offset.
-pub const GROUP_ID: usize = 4_096;
-
 /// Bytes of a name that a member chooses: its id, its instance id, its rack, its protocols. A coordinator copies
 /// them for short requests.
 pub const MEMBER_NAME: usize = 4_096;

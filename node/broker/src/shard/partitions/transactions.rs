@@ -5,7 +5,7 @@ use kraft_model::metadata::Endpoint;
 use kraft_model::replica::{Marker, Origin, ProducerEntry, ProducerStanding};
 use kraft_model::transaction::Producer;
 use kraft_model::{ErrorCode, NodeId, TopicPartition};
-use kraft_peer::{Message, TransactionAnswer, TransactionQuestion};
+use kraft_peer::{BrokerAnswer, BrokerQuestion, Message};
 use tokio::sync::oneshot;
 
 use super::Partitions;
@@ -16,12 +16,12 @@ impl Partitions {
     /// From now on the questions of other brokers are answered.
     pub fn answer_with(&self, answering: Answering) {
         // A broker starts its coordinators once.
-        let _ = self.0.router.transactions.answering.set(answering);
+        let _ = self.0.router.questions.answering.set(answering);
     }
 
     /// The same for their questions to the schema registry.
     pub fn answer_for_registry(&self, answering: Answering) {
-        let _ = self.0.router.transactions.for_registry.set(answering);
+        let _ = self.0.router.questions.for_registry.set(answering);
     }
 
     /// Asks another broker. `None` if there is no link to it, or if it closes first.
@@ -29,12 +29,12 @@ impl Partitions {
         &self,
         broker: NodeId,
         endpoint: &Endpoint,
-        question: TransactionQuestion,
-    ) -> Option<TransactionAnswer> {
+        question: BrokerQuestion,
+    ) -> Option<BrokerAnswer> {
         let (router, peers) = (&self.0.router, &self.0.outside.peers);
         peers.ensure(broker, endpoint);
-        let (id, answered) = router.transactions.waiting.expect(broker);
-        peers.send(broker, Message::Transaction { id, question }).ok()?;
+        let (id, answered) = router.questions.waiting.expect(broker);
+        peers.send(broker, Message::BrokerQuestion { id, question }).ok()?;
         answered.await.ok()
     }
 

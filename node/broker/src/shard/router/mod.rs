@@ -19,14 +19,14 @@ use super::command::{
 use super::handle::{ShardHandle, shard_of};
 use crate::replication::{FollowerActivity, Sequences, SessionKey, split};
 pub use requests::Answering;
-use requests::{PeerRequests, TransactionQuestions};
+use requests::{BrokerQuestions, PeerRequests};
 
 /// Passes replication messages to the shards. Links call it on their own threads, also before the
 /// shards have opened their logs: until then the queues store the messages.
 pub struct ReplicationRouter {
     pub(super) shards: Vec<ShardHandle>,
     pub(super) watermarks: PeerRequests<HighWatermarks>,
-    pub(super) transactions: TransactionQuestions,
+    pub(super) questions: BrokerQuestions,
     pub(super) activity: FollowerActivity,
     /// Locked until all shards have their commands. So the end of a link and a request on another
     /// link with the same broker reach all shards in the same order.
@@ -44,8 +44,8 @@ struct State {
 
 impl ReplicationRouter {
     pub(super) fn new(shards: Vec<ShardHandle>) -> ReplicationRouter {
-        let (watermarks, transactions, activity) = Default::default();
-        ReplicationRouter { shards, watermarks, transactions, activity, state: Mutex::default() }
+        let (watermarks, questions, activity) = Default::default();
+        ReplicationRouter { shards, watermarks, questions, activity, state: Mutex::default() }
     }
 
     /// Passes a follower's request to the shards. Returns a response if the follower must begin a
@@ -166,7 +166,7 @@ impl ReplicationRouter {
         let mut state = self.state();
         state.links.remove(&(peer, link));
         self.watermarks.forget(peer);
-        self.transactions.waiting.forget(peer);
+        self.questions.waiting.forget(peer);
         self.restart_sessions(&mut state, peer);
     }
 

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use futures_util::future::BoxFuture;
 use kraft_model::{ErrorCode, NodeId, TopicPartition};
-use kraft_peer::{TransactionAnswer, TransactionQuestion};
+use kraft_peer::{BrokerAnswer, BrokerQuestion};
 use tokio::sync::oneshot;
 
 use super::ReplicationRouter;
@@ -45,12 +45,11 @@ impl<T> PeerRequests<T> {
 }
 
 /// Answers the questions of other brokers.
-pub type Answering =
-    Arc<dyn Fn(TransactionQuestion) -> BoxFuture<'static, TransactionAnswer> + Send + Sync>;
+pub type Answering = Arc<dyn Fn(BrokerQuestion) -> BoxFuture<'static, BrokerAnswer> + Send + Sync>;
 
 #[derive(Default)]
-pub(crate) struct TransactionQuestions {
-    pub waiting: PeerRequests<TransactionAnswer>,
+pub(crate) struct BrokerQuestions {
+    pub waiting: PeerRequests<BrokerAnswer>,
     /// There is none until the broker has opened its logs.
     pub answering: OnceLock<Answering>,
     pub for_registry: OnceLock<Answering>,
@@ -58,21 +57,21 @@ pub(crate) struct TransactionQuestions {
 
 impl ReplicationRouter {
     /// Answers another broker.
-    pub async fn answer(&self, question: TransactionQuestion) -> TransactionAnswer {
+    pub async fn answer(&self, question: BrokerQuestion) -> BrokerAnswer {
         let answering = match question {
-            TransactionQuestion::Registry(_) => &self.transactions.for_registry,
-            _ => &self.transactions.answering,
+            BrokerQuestion::Registry(_) => &self.questions.for_registry,
+            _ => &self.questions.answering,
         };
         match answering.get() {
             Some(answering) => answering(question).await,
             // This broker starts, and leads nothing yet.
-            None => TransactionAnswer::Coordinator(Err(ErrorCode::NotCoordinator)),
+            None => BrokerAnswer::Transaction(Err(ErrorCode::NotCoordinator)),
         }
     }
 
     /// Another broker has answered.
-    pub fn answered(&self, id: u64, answer: TransactionAnswer) {
-        if let Some(asked) = self.transactions.waiting.take(id) {
+    pub fn answered(&self, id: u64, answer: BrokerAnswer) {
+        if let Some(asked) = self.questions.waiting.take(id) {
             // The question may have timed out.
             let _ = asked.send(answer);
         }

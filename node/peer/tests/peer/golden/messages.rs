@@ -22,8 +22,8 @@ use kraft_model::{
 };
 use kraft_peer::record::{self, RecordError};
 use kraft_peer::{
-    CleanPoint, FetchedPartition, MarkerOrder, Message, PartitionFetch, Repair, ReplicaFetch,
-    ReplicaFetched, Supply, TransactionAnswer, TransactionQuestion, decode_frame, encode_message,
+    BrokerAnswer, BrokerQuestion, CleanPoint, FetchedPartition, MarkerOrder, Message,
+    PartitionFetch, Repair, ReplicaFetch, ReplicaFetched, Supply, decode_frame, encode_message,
 };
 use kraft_records::Records;
 use kraft_storage::VoterEndpoint;
@@ -328,8 +328,8 @@ fn messages() -> Vec<(String, Message)> {
     let marker = Marker { commits: true, coordinator_epoch: 3 };
     let version = TransactionVersion::Two;
     let order = MarkerOrder { producer, marker, version, partition: ID };
-    let question = TransactionQuestion::Write(vec![order]);
-    let answer = TransactionAnswer::Written(vec![Ok(()), Err(ErrorCode::NotLeaderOrFollower)]);
+    let question = BrokerQuestion::WriteMarkers(vec![order]);
+    let answer = BrokerAnswer::MarkersWritten(vec![Ok(()), Err(ErrorCode::NotLeaderOrFollower)]);
     let objection =
         Objection { leader_epoch: LeaderEpoch(4), at: Offset(10), log_start: Some(Offset(2)) };
     let (from, repair) = (Offset(5), |repair| Message::Repair { id: ID, repair });
@@ -356,8 +356,8 @@ fn messages() -> Vec<(String, Message)> {
             "high-watermarks-found",
             Message::HighWatermarksFound { id: 9, found: vec![(ID, Offset(700))] },
         ),
-        ("transaction", Message::Transaction { id: 5, question }),
-        ("transaction-answer", Message::TransactionAnswer { id: 5, answer }),
+        ("transaction", Message::BrokerQuestion { id: 5, question }),
+        ("transaction-answer", Message::BrokerAnswer { id: 5, answer }),
         ("share-load", shares::load(ID)),
         ("share-loaded", shares::loaded()),
         ("share-store", shares::store(ID)),

@@ -4,4 +4,5 @@ mod file;
 mod messages;
 mod registry;
 mod requests;
+mod shared_frames;
 mod shares;

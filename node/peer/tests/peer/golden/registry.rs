@@ -3,11 +3,11 @@
 use bytes::Bytes;
 use kraft_base::registry::{ApiRequest, ApiResponse, RegistryAnswer, RegistryQuestion, Unanswered};
 use kraft_model::{ErrorCode, LeaderEpoch, TopicPartition};
-use kraft_peer::{Message, TransactionAnswer, TransactionQuestion};
+use kraft_peer::{BrokerAnswer, BrokerQuestion, Message};
 
 pub fn all(partition: TopicPartition) -> [(&'static str, Message); 5] {
-    let ask = |it| Message::Transaction { id: 5, question: TransactionQuestion::Registry(it) };
-    let answer = |it| Message::TransactionAnswer { id: 5, answer: TransactionAnswer::Registry(it) };
+    let ask = |it| Message::BrokerQuestion { id: 5, question: BrokerQuestion::Registry(it) };
+    let answer = |it| Message::BrokerAnswer { id: 5, answer: BrokerAnswer::Registry(it) };
     let (method, target, body) =
         ("PUT".to_owned(), "/config".to_owned(), Bytes::from_static(b"{}"));
     let unanswered = Unanswered { code: ErrorCode::NotLeaderOrFollower, is_in_doubt: true };

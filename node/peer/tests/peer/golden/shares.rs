@@ -3,17 +3,17 @@
 use kraft_base::shares::AtLeader;
 use kraft_model::share::{Fate, Progress, Span, Store};
 use kraft_model::{ErrorCode, LeaderEpoch, Offset, TopicPartition};
-use kraft_peer::{Message, ShareQuestion, TransactionAnswer, TransactionQuestion};
+use kraft_peer::{BrokerAnswer, BrokerQuestion, Message, ShareQuestion};
 
 fn ask(question: ShareQuestion) -> Message {
-    Message::Transaction {
+    Message::BrokerQuestion {
         id: 5,
-        question: TransactionQuestion::Share { group: "workers".to_owned(), question },
+        question: BrokerQuestion::Share { group: "workers".to_owned(), question },
     }
 }
 
-fn answer(answer: TransactionAnswer) -> Message {
-    Message::TransactionAnswer { id: 5, answer }
+fn answer(answer: BrokerAnswer) -> Message {
+    Message::BrokerAnswer { id: 5, answer }
 }
 
 fn example() -> Store {
@@ -31,7 +31,7 @@ pub fn load(partition: TopicPartition) -> Message {
 }
 
 pub fn loaded() -> Message {
-    answer(TransactionAnswer::Loaded(Ok(example())))
+    answer(BrokerAnswer::Loaded(Ok(example())))
 }
 
 pub fn store(partition: TopicPartition) -> Message {
@@ -39,7 +39,7 @@ pub fn store(partition: TopicPartition) -> Message {
 }
 
 pub fn stored() -> Message {
-    answer(TransactionAnswer::Stored(Err(ErrorCode::FencedStateEpoch)))
+    answer(BrokerAnswer::Stored(Err(ErrorCode::FencedStateEpoch)))
 }
 
 pub fn standings(partition: TopicPartition) -> Message {
@@ -48,7 +48,7 @@ pub fn standings(partition: TopicPartition) -> Message {
 
 pub fn found(partition: TopicPartition) -> Message {
     let standing = Some(example().progress.standing());
-    answer(TransactionAnswer::Standings(vec![AtLeader {
+    answer(BrokerAnswer::Standings(vec![AtLeader {
         partition,
         high_watermark: Offset(70),
         standing,
