@@ -315,7 +315,7 @@ fn recorded_controller() -> (Vec<u8>, Controller) {
             port: 9092,
             protocol: SecurityProtocol::Plaintext,
         }],
-        features: vec![("metadata.version".to_owned(), 1, metadata::METADATA_VERSION)],
+        features: metadata::Feature::registered(metadata::FormatLevel::NEWEST),
         rack: Some("a".to_owned()),
         directories: vec![kraft_model::DirectoryId(3)],
         previous_epoch: BrokerEpoch::NONE,

@@ -145,9 +145,9 @@ fn truncating_records_without_a_producer_keeps_the_producer_state() {
 fn insist(
     follower: &mut Bench,
     asked: FetchPosition,
-    outcome: FetchOutcome<Option<SmallBatch>>,
+    outcome: FetchOutcome<SmallBatch>,
 ) -> Effects {
-    let fx = follower.step(answered(asked, outcome));
+    let fx = follower.step(answered(asked, outcome.clone()));
     let Some(&Effect::Object { leader, objection }) = fx.first() else { return fx };
     follower.step(Event::Overruled { leader, objection });
     follower.step(Event::Timeout(Timer::FetchRetry));

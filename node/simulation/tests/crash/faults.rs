@@ -168,7 +168,11 @@ fn files_that_can_be_made_again_are_not_needed() {
 
 /// Whether the process reports the damage, or has all records.
 fn notices(process: &Process, promises: &Promises, damaged: &Path) -> Result<(), Failure> {
-    if is_derived(damaged) {
+    let has_holes = process.logs.get(&T).is_some_and(|found| found.log.has_holes());
+    if has_holes && damaged.ends_with("leader-epoch-checkpoint") {
+        // D9: no checksum says whether the file or the batch has the wrong epoch.
+        return Ok(());
+    } else if is_derived(damaged) {
         // Nothing is lost, because such a file can be made again.
         let found = process.logs.get(&T).ok_or("the log is missing")?;
         answers::check(&found.log)?;

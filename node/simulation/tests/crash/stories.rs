@@ -155,7 +155,8 @@ fn restart_log(witness: &mut Witness) {
 }
 
 pub fn delete(witness: &mut Witness) {
-    let again = TopicPartition { topic: TopicId(3 << 70), ..T };
+    // An id that differs in one letter would count as a damaged one.
+    let again = TopicPartition { topic: TopicId(3 << 70 | 3), ..T };
     for id in [T, again] {
         witness.create(id);
         (0..3).for_each(|_| witness.append(id, 1, 500));

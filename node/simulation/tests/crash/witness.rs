@@ -14,7 +14,7 @@ use kraft_storage::{CleaningOrder, FlushJob, LogConfig, PartitionLog};
 use crate::answers;
 use crate::broker::Promises;
 use crate::history::History;
-use crate::process::{CONFIG, HOME, Process, content, first_start, run_background};
+use crate::process::{CONFIG, Process, content, first_start, run_background};
 use crate::promise::LogPromise;
 use kraft_simulation::disk::{Disk, Missing, State};
 

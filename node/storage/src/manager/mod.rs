@@ -149,7 +149,7 @@ impl LogManager {
             if !directory.is_intact {
                 directory.forget_recovery_points()?;
             }
-            if is_due || !directory.is_intact {
+            if is_due || !directory.is_intact || !directory.has_start_notes {
                 directory.write()?;
             }
         }

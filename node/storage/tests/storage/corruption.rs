@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 
 use kraft_model::Offset;
 use kraft_model::log::Log;
-use kraft_storage::PartitionLog;
-use kraft_storage::{Damage, OpenState, Verdict, mark_as_reported, scan_segment};
+use kraft_storage::{Damage, OpenState, PartitionLog, Verdict, mark_as_reported, scan_segment};
 
 use crate::support::{Home, Random, append, batch, directory, read_all, small};
 

@@ -2,8 +2,8 @@
 
 use kraft_model::broker::{Event, PreviousEpoch, Timer};
 use kraft_model::metadata::{
-    self, BrokerRegistration, Controller, ControllerDefaults, Endpoint, METADATA_VERSION,
-    METADATA_VERSION_FEATURE, Request, Response, SecurityProtocol,
+    self, BrokerRegistration, Controller, ControllerDefaults, Endpoint, Feature, FormatLevel,
+    Request, Response, SecurityProtocol,
 };
 use kraft_model::{
     BrokerEpoch, ClusterId, DirectoryId, Epoch, ErrorCode, Incarnation, NodeId, Offset,
@@ -239,7 +239,7 @@ pub(super) fn registration(process: usize, is_repetition: bool) -> Request {
         broker: BROKER,
         incarnation: Incarnation(if is_repetition { 9 } else { process as u128 + 1 }),
         endpoints: vec![Endpoint { listener, host, port, protocol: SecurityProtocol::Plaintext }],
-        features: vec![(METADATA_VERSION_FEATURE.to_owned(), 1, METADATA_VERSION)],
+        features: Feature::registered(FormatLevel::NEWEST),
         rack: None,
         directories: vec![DirectoryId(process as u128 + 1)],
         previous_epoch: BrokerEpoch::NONE,
