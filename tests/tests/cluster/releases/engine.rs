@@ -4,11 +4,11 @@
 use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
 
+use kraft_tests::http;
 use kraft_tests::local::Local;
 use serde_json::Value;
 
-use crate::releases::offers::http::exchange;
-use crate::releases::program::{printed, words};
+use crate::releases::program::{head_and_body, printed, words};
 
 /// With this `DOCKER_HOST`, kraft passes nothing on to an engine of the machine.
 pub const NO_REAL_ENGINE: &str = "unix:///nonexistent";
@@ -22,24 +22,18 @@ impl Engine {
         let mut up = local.command(&words("up --docker-api --detach --output json"));
         let output = up.env("DOCKER_HOST", NO_REAL_ENGINE).output().expect("kraft runs");
         assert!(output.status.success(), "{}", printed(&output));
-        Engine::of(&serde_json::from_slice(&output.stdout).expect("JSON"))
-    }
-
-    /// `started` is the answer of `kraft up`.
-    pub fn of(started: &Value) -> Engine {
+        let started: Value = serde_json::from_slice(&output.stdout).expect("JSON");
         let socket = started["docker_host"].as_str().and_then(|url| url.strip_prefix("unix://"));
         Engine { socket: socket.expect("the engine has a socket").into() }
-    }
-
-    /// The status and the body of the response.
-    pub fn send(&self, request: &str) -> Option<(u16, String)> {
-        exchange(UnixStream::connect(&self.socket).ok()?, request, "")
     }
 
     /// The body of the response to a request that must succeed.
     #[track_caller]
     pub fn call(&self, request: &str) -> String {
-        let (status, body) = self.send(request).expect("the engine answers");
+        let (head, body) = head_and_body(request);
+        let mut stream = UnixStream::connect(&self.socket).expect("the engine listens");
+        http::send(&mut stream, head, &["host: localhost"], body).expect("the engine reads");
+        let http::Response { status, body } = http::receive(stream).expect("the engine answers");
         assert!(status < 300, "{request}: {status} {body}");
         body
     }

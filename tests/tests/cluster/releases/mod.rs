@@ -1,13 +1,11 @@
-//! What a release has offered still works, and what it has stored still opens.
-//!
-//! Each release has a folder in `tests/releases`, which `record.sh` there has written with the
-//! release's own program: `offered.txt` ([`offers`]), and the clusters, files and volumes that it
-//! has stored ([`clusters`]).
+//! What the manual promises still works ([`promised`]), and what a release has stored still opens
+//! ([`clusters`], [`crash_file`]). `tests/releases/README.md` describes both.
 
 mod clusters;
+mod crash_file;
 mod engine;
-mod offers;
 mod program;
+mod promised;
 mod registry;
 mod requests;
 mod sim;
@@ -15,8 +13,7 @@ mod sim;
 use std::fs;
 use std::path::PathBuf;
 
-use offers::{Items, assert_offered};
-use program::{releases, root};
+use program::releases;
 
 #[test]
 fn stopped_clusters_open_whole() {
@@ -45,46 +42,19 @@ fn volumes_of_the_docker_api_open_whole() {
 }
 
 #[test]
-fn commands_and_options_remain() {
-    assert_offered(&["command", "option", "value"], offers::command_line::confirmed);
-}
-
-#[test]
-fn exit_codes_json_fields_metrics_and_routes_remain() {
-    assert_offered(
-        &["config", "exit", "json", "metric", "model", "notice", "route"],
-        offers::tour::offered,
-    );
-}
-
-#[test]
-fn configuration_keys_remain() {
-    assert_offered(&["key"], offers::keys::confirmed);
-}
-
-#[test]
-fn environment_variables_remain() {
-    assert_offered(&["variable"], |_| offers::variables::offered());
-}
-
-#[test]
-fn functions_of_the_kits_remain() {
-    assert_offered(&["kit"], |_| offers::kits::offered(&root()));
+fn files_of_crash_tests_keep_their_accepted_findings() {
+    assert!(releases().iter().map(|release| crash_file::open(release)).sum::<usize>() > 0);
 }
 
 #[test]
 #[ignore = "tests/releases/record.sh runs it with the program of a release"]
 fn record() {
-    let path = |name| PathBuf::from(std::env::var_os(name).expect("record.sh sets the variable"));
-    let (source, folder) = (path("KRAFT_TEST_SOURCE"), path("KRAFT_TEST_RECORD"));
-    let items: Items = offers::record(&source);
+    let folder = std::env::var_os("KRAFT_TEST_RECORD").expect("record.sh sets the variable");
+    let folder = PathBuf::from(folder);
     fs::create_dir_all(&folder).expect("a folder for the release");
-    let lines: String = items.iter().map(|item| format!("{item}\n")).collect();
-    fs::write(folder.join("offered.txt"), lines).expect("the folder is writable");
-    clusters::record(&items, clusters::End::Stopped, &folder.join("stopped.tar.gz"));
-    clusters::record(&items, clusters::End::Killed, &folder.join("killed.tar.gz"));
-    if items.contains("command compose") {
-        clusters::compose::record(&folder);
-        clusters::docker_api::record(&folder);
-    }
+    clusters::record(clusters::End::Stopped, &folder.join("stopped.tar.gz"));
+    clusters::record(clusters::End::Killed, &folder.join("killed.tar.gz"));
+    clusters::compose::record(&folder);
+    clusters::docker_api::record(&folder);
+    crash_file::record(&folder);
 }

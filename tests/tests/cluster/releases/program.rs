@@ -13,12 +13,12 @@ pub fn root() -> PathBuf {
 /// The folder of each release.
 pub fn releases() -> Vec<PathBuf> {
     let mut folders = entries(&root().join("tests/releases"));
-    folders.retain(|folder| folder.join("offered.txt").exists());
-    assert!(folders.len() >= 2, "the releases are {folders:?}");
+    folders.retain(|folder| folder.join("stopped.tar.gz").exists());
+    assert!(folders.len() >= 6, "the releases are {folders:?}");
     folders
 }
 
-fn entries(dir: &Path) -> Vec<PathBuf> {
+pub fn entries(dir: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(dir).into_iter().flatten();
     let mut paths: Vec<_> = entries.map(|entry| entry.expect("it is readable").path()).collect();
     paths.sort();
@@ -33,11 +33,6 @@ pub fn files(dir: &Path) -> Vec<PathBuf> {
 
 pub fn has_extension(file: &Path, extension: &str) -> bool {
     file.extension().is_some_and(|it| it == extension)
-}
-
-/// The texts of all files with this extension below a folder, as one.
-pub fn sources(dir: &Path, extension: &str) -> String {
-    files(dir).iter().filter(|file| has_extension(file, extension)).map(|it| read(it)).collect()
 }
 
 pub fn read(file: &Path) -> String {
@@ -67,7 +62,10 @@ pub fn printed(output: &Output) -> String {
     String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).into_owned()
 }
 
-/// The strings in quotation marks of a line of source code.
-pub fn literals(line: &str) -> impl Iterator<Item = &str> {
-    line.split('"').skip(1).step_by(2)
+/// A request such as `PUT /mode {"mode": "IMPORT"}` as its method with its path, and its body.
+pub fn head_and_body(request: &str) -> (&str, &str) {
+    match request.match_indices(' ').nth(1) {
+        Some((end, _)) => request.split_at(end),
+        None => (request, ""),
+    }
 }

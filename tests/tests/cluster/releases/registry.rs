@@ -1,10 +1,10 @@
 //! Requests to the schema registry of a local cluster. Each is one line: its method, its path, and maybe its body.
 
-use kraft_tests::eventually;
 use kraft_tests::local::Local;
+use kraft_tests::{eventually, http};
 use serde_json::{Value, json};
 
-use crate::releases::offers::http::over_tcp;
+use crate::releases::program::head_and_body;
 
 pub struct Registry {
     pub address: String,
@@ -17,12 +17,19 @@ impl Registry {
         Registry { address: address.expect("the cluster has a registry").to_owned() }
     }
 
+    /// Repeats the request while the registry is unavailable.
+    #[track_caller]
+    pub fn send(&self, request: &str) -> http::Response {
+        let (head, body) = head_and_body(request);
+        eventually(request, || {
+            http::exchange(&self.address, head, body).ok().filter(|response| response.status < 500)
+        })
+    }
+
     /// The body of the response. Of a refusal only the code counts, because its message is for people.
     #[track_caller]
     pub fn answer(&self, request: &str) -> Value {
-        let (status, body) = eventually(request, || {
-            over_tcp(&self.address, request, "").filter(|(status, _)| *status < 500)
-        });
+        let http::Response { status, body } = self.send(request);
         let body: Value = serde_json::from_str(&body).expect("the registry answers in JSON");
         if status < 300 { body } else { json!({"error_code": body["error_code"]}) }
     }

@@ -55,10 +55,8 @@ fn text(text: &str) -> StrBytes {
 
 impl Brokers {
     pub fn of(local: &Local) -> Brokers {
-        // The first release has one string instead of a list.
-        let text = local.json(&["status"])["bootstrap"].to_string();
-        let addresses = text.split(['"', ',']).filter_map(|address| address.parse().ok());
-        Brokers(addresses.collect())
+        let bootstrap = local.json(&["status"])["bootstrap"].take();
+        Brokers(serde_json::from_value(bootstrap).expect("a list of addresses"))
     }
 
     /// Sends the request to one broker after the other, until the leader or the coordinator accepts it.

@@ -1,4 +1,4 @@
-//! What the options of `kraft sim` mean, now that `kraft-simulation` runs the clusters.
+//! What the options of `kraft sim` mean. `kraft-simulation` runs the clusters.
 
 use std::process::Output;
 

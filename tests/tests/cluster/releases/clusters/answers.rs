@@ -16,9 +16,7 @@ pub type Answers = BTreeMap<String, Value>;
 /// The end of a log moves when its open transaction is aborted.
 const CHANGING: [&str; 8] =
     ["leader", "leader_epoch", "isr", "offline", "coordinator", "end", "lag", "size_bytes"];
-/// Whole records, in the same form by the options of the first release and of later ones.
-const PRINTED: &str =
-    "--print-timestamp --print-partition --print-offset --print-headers --print-key";
+/// Whole records.
 const FORMATTED: &str = r"--format %T\t%p\t%o\t%h\t%k\t%v\n --null -";
 
 pub fn ask(local: &Local, commands: &[&str]) -> Answers {
@@ -47,9 +45,8 @@ fn answer(local: &Local, command: &str) -> Value {
     if !command.starts_with("consume ") {
         return lasting(local.json(&words(command)));
     }
-    let form = if run(local, "consume --help").contains("--format") { FORMATTED } else { PRINTED };
     let start = if command.contains("--offset") { "" } else { "--from-beginning" };
-    let records = run(local, &format!("{command} {start} --exit-at-end {form}"));
+    let records = run(local, &format!("{command} {start} --exit-at-end {FORMATTED}"));
     // Partitions arrive in any order.
     let mut lines: Vec<&str> = records.lines().collect();
     lines.sort_unstable();

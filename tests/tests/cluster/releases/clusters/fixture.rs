@@ -23,16 +23,13 @@ const QUESTIONS: [&str; 6] = [
 ];
 
 /// Saves them from the cluster of the story.
-pub fn record(source: &Local, release: &Path, has_schemas: bool) {
+pub fn record(source: &Local, release: &Path) {
     let save = |name: &str, topics: &str, questions: &[&str]| {
         let file = release.join(name).with_extension("tar");
         source.run(&["fixture", "save", &file.to_string_lossy(), "--topic", topics]);
         let answers = answers::ask(&loaded(&file), questions);
         write(&file.with_extension("json"), serde_json::to_string_pretty(&answers).expect("JSON"));
     };
-    if !has_schemas {
-        return save(OF_RECORDS, TOPICS, &QUESTIONS);
-    }
     let questions = [&QUESTIONS[..], &level_9::QUESTIONS_ABOUT_RECORDS].concat();
     save(OF_RECORDS, &format!("{TOPICS}|{}", level_9::TOPICS), &questions);
     save(OF_REGISTRY, "_schemas", &level_9::QUESTIONS_ABOUT_REGISTRY);

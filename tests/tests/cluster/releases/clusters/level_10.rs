@@ -1,5 +1,4 @@
-//! What 61297757 adds to the story: the checksums of format level 10, the files of `kraft export`,
-//! and profiles.
+//! The part of the story for the checksums of format level 10, the files of `kraft export`, and profiles.
 
 use std::path::Path;
 use std::process::Output;
@@ -11,6 +10,7 @@ use super::answers::includes;
 use super::archive::tar;
 use super::story::PASSWORD;
 use crate::releases::program::{files, printed, read, run, words, write};
+use crate::releases::registry::Registry;
 
 const EXPORTS: [(&str, &str); 2] =
     [("export.yaml", "export"), ("export.json", "export --output json")];
@@ -20,10 +20,12 @@ const LISTED: &str = "listed.json";
 /// The address of the cluster replaces this one in the profiles.
 const RECORDED_SERVER: &str = "127.0.0.1:1";
 
+/// Each node has stamped its directory with the level, whichever release has formatted it.
 pub fn assert_is_stored(local: &Local) {
     for node in 1..=3 {
         let data = local.cluster_dir().join(format!("node-{node}/data"));
-        assert!(read(&data.join("meta.properties")).contains("kraft.crc32c="));
+        let meta = read(&data.join("meta.properties"));
+        assert!(meta.contains("kraft.format=10") && meta.contains("kraft.crc32c="), "{meta}");
         assert!(data.join("__cluster_metadata-0/commit-point").exists());
     }
 }
@@ -43,13 +45,18 @@ pub fn record(source: &Local, release: &Path) {
     write(&local.dir.path().join("java.properties"), java);
     let login = "-X security.protocol=SASL_PLAINTEXT -X sasl.mechanisms=SCRAM-SHA-512 \
                  -X sasl.username=ann -X sasl.password=${env:ANNS_PASSWORD}";
+    let (broker, registry) = (source.first_broker().to_string(), Registry::of(source).address);
     for profile in [
         "staging --command-config java.properties --confirm".to_owned(),
         format!("prod {login} --read-only"),
-        "shop -X security.protocol=SSL --schema-registry https://schemas.example".to_owned(),
+        format!("shop -X security.protocol=SSL --schema-registry https://{registry}"),
+        // Only this one fits the broker's listener, and learns the id of the cluster.
+        "known --confirm".to_owned(),
     ] {
-        succeed(&local, &format!("clusters add {profile} -b {RECORDED_SERVER}"));
+        succeed(&local, &format!("clusters add {profile} -b {broker}"));
     }
+    assert!(local.dir.path().join("config/kraft/clusters/known.id").exists());
+    replace_server(&local, &broker, RECORDED_SERVER);
     write(&local.dir.path().join(LISTED), format!("{:#}", listed(&local)));
     let members = ["--sort=name", "--owner=0", "--group=0", "--numeric-owner", "config", LISTED];
     tar(local.dir.path(), "-czf", &release.join(PROFILES), &members);
@@ -73,15 +80,19 @@ pub fn use_profiles(release: &Path, login_server: &str) {
     let recorded = serde_json::from_str(&read(&local.dir.path().join(LISTED))).expect("JSON");
     let found = listed(&local);
     assert!(includes(&found, &recorded), "the release: {recorded}\nthis build:  {found}");
-    for file in files(&local.dir.path().join("config")) {
-        write(&file, read(&file).replace(RECORDED_SERVER, login_server));
-    }
+    replace_server(&local, RECORDED_SERVER, login_server);
     for (profile, protection) in [("staging", "--yes"), ("prod", "read-only")] {
         let consume = "consume orders --from-beginning --max-messages 1";
         assert!(!succeed(&local, &format!("{consume} --cluster {profile}")).is_empty());
         let deletion = with_profiles(&local, &format!("topics delete orders --cluster {profile}"));
         let said = printed(&deletion);
         assert!(!deletion.status.success() && said.contains(protection), "{said}");
+    }
+}
+
+fn replace_server(local: &Local, old: &str, new: &str) {
+    for file in files(&local.dir.path().join("config")) {
+        write(&file, read(&file).replace(old, new));
     }
 }
 

@@ -4,6 +4,7 @@ mod answers;
 mod archive;
 pub mod compose;
 pub mod docker_api;
+mod first_start;
 pub mod fixture;
 mod level_10;
 mod level_8;
@@ -18,7 +19,6 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
 use self::story::{Contents, OPEN_TRANSACTION, PASSWORD};
-use crate::releases::offers::Items;
 use crate::releases::program::{printed, read, run, words, write};
 use crate::releases::requests::Brokers;
 
@@ -31,19 +31,17 @@ pub enum End {
     Killed,
 }
 
-/// Writes a cluster with everything that the program offers.
-pub fn record(offered: &Items, end: End, archive: &Path) {
+/// Writes a cluster with everything that the program can store.
+pub fn record(end: End, archive: &Path) {
     let local = Local::empty();
-    let contents = story::tell(&local, offered, end);
+    let contents = story::tell(&local, end);
     let release = archive.parent().expect("the release's folder");
-    if contents.is_exported {
-        level_10::record(&local, release);
-    }
-    if contents.has_level_8 && end == End::Stopped {
-        fixture::record(&local, release, contents.has_level_9);
-    }
     match end {
-        End::Stopped => drop(run(&local, "down")),
+        End::Stopped => {
+            level_10::record(&local, release);
+            fixture::record(&local, release);
+            run(&local, "down");
+        }
         End::Killed => kill(&local, 4),
     }
     let json = serde_json::to_string_pretty(&contents).expect("JSON");
@@ -71,11 +69,17 @@ fn kill(local: &Local, count: usize) {
 
 /// Starts the cluster with this build, compares its contents, and continues to use it.
 pub fn open(archive: &Path) {
+    open_after(archive, |_| ());
+}
+
+/// The same, with something that happens to the unpacked cluster before that start.
+fn open_after(archive: &Path, meanwhile: impl FnOnce(&Local)) {
     println!("opening {}", archive.display());
     let local = Local::empty();
     let login_server = archive::unpack(archive, &local);
     let contents: Contents =
         serde_json::from_str(&read(&local.dir.path().join(CONTENTS))).expect("the contents");
+    meanwhile(&local);
     let up = local.output(&words("up --detach --no-ui --no-restart"));
     let logs = || printed(&local.output(&words("logs --lines 8")));
     assert!(up.status.success(), "the cluster does not start: {}{}", printed(&up), logs());
@@ -110,8 +114,7 @@ pub fn open(archive: &Path) {
         level_9::continue_with(&local);
     }
     write_more(&local);
-    let raise = run(&local, "features upgrade --dry-run");
-    assert!(raise.contains("already"), "'kraft up' has not raised the level: {raise}");
+    level_10::assert_is_stored(&local);
     run(&local, "status --verify --verify-checksums");
 }
 

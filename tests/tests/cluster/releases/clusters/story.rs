@@ -6,16 +6,15 @@ use serde::{Deserialize, Serialize};
 
 use super::answers::{self, Answers};
 use super::{End, level_8, level_9, level_10};
-use crate::releases::offers::Items;
 use crate::releases::program::{files, has_extension, run, words, write};
 use crate::releases::requests::{Brokers, Member};
 
 pub const PASSWORD: &str = "the-password-of-a-test";
 pub const OPEN_TRANSACTION: &str = "open";
 
-const SETTINGS: [&str; 2] =
-    ["log.retention.ms=-1", "metadata.log.max.record.bytes.between.snapshots=4000"];
-const SETTINGS_SINCE_GROUPS: [&str; 8] = [
+const SETTINGS: [&str; 10] = [
+    "log.retention.ms=-1",
+    "metadata.log.max.record.bytes.between.snapshots=4000",
     "offsets.topic.num.partitions=2",
     "offsets.retention.minutes=2147483647",
     "group.initial.rebalance.delay.ms=0",
@@ -25,10 +24,24 @@ const SETTINGS_SINCE_GROUPS: [&str; 8] = [
     "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users=User:ANONYMOUS",
 ];
+const QUESTIONS: [&str; 12] = [
+    "topics describe orders prices",
+    "topics list",
+    "configs describe broker 2",
+    "consume orders",
+    "consume prices",
+    "consume transfers",
+    "consume transfers --isolation-level read_committed",
+    "groups list",
+    "groups describe classic consumer copier finished",
+    "users list",
+    "acls list",
+    "quotas list",
+];
 pub const CENTURY_MS: u64 = 100 * 365 * 86_400_000;
 
 /// The archives of all releases have this in JSON, so a new field needs a default.
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 pub struct Contents {
     pub answers: Answers,
     /// One that a broker has given out.
@@ -45,72 +58,45 @@ pub struct Contents {
     pub is_exported: bool,
 }
 
-pub fn tell(local: &Local, offered: &Items, end: End) -> Contents {
-    // The first release had no groups, transactions, compaction, users, ACLs and quotas.
-    let has_groups = offered.contains("command groups");
-    let settings = SETTINGS.iter().chain(SETTINGS_SINCE_GROUPS.iter().filter(|_| has_groups));
-    let has_level_8 = offered.contains("command fixture");
-    let settings = settings.chain(level_8::SETTINGS.iter().filter(|_| has_level_8));
-    let settings: String = settings.map(|setting| format!(" --set {setting}")).collect();
-    let no_page = if offered.contains("option up --no-ui") { "--no-ui" } else { "" };
-    run(local, &format!("up --detach --port 0 --combined 3 {no_page} {settings}"));
-    let (brokers, mut contents) =
-        (Brokers::of(local), Contents { has_level_8, ..Contents::default() });
-    let mut questions = vec![
-        "topics describe orders prices",
-        "topics list",
-        "configs describe broker 2",
-        "consume orders",
-        "consume prices",
-    ];
-    if has_groups {
-        // These end up in a snapshot, and bob's in the log.
-        add_user(local, "ann", "SCRAM-SHA-512", "read describe --topic orders");
-    }
+pub fn tell(local: &Local, end: End) -> Contents {
+    let settings = [&SETTINGS[..], &level_8::SETTINGS].concat().join(" --set ");
+    run(local, &format!("up --detach --port 0 --combined 3 --no-ui --set {settings}"));
+    let brokers = Brokers::of(local);
+    // These end up in a snapshot, and bob's in the log.
+    add_user(local, "ann", "SCRAM-SHA-512", "read describe --topic orders");
     write_topics(local, &brokers);
-    if has_level_8 {
-        level_8::make_hole(local);
-    }
-    if has_groups {
-        compact(local);
-        contents.members = join_groups(local, &brokers);
-        contents.open_producer_id = Some(write_transactions(local, &brokers));
-        add_user(local, "bob", "SCRAM-SHA-256", "write --topic pri --prefixed");
-        run(local, "acls deny bob all --group classic --host 192.0.2.1");
-        run(local, "quotas set connection_creation_rate=100 --ip 192.0.2.1");
-        contents.has_users = true;
-        questions.extend([
-            "consume transfers",
-            "consume transfers --isolation-level read_committed",
-            "groups list",
-            "groups describe classic consumer copier finished",
-            "users list",
-            "acls list",
-            "quotas list",
-        ]);
-    }
-    if offered.contains("command schemas") {
-        level_9::tell(local);
-        contents.has_level_9 = true;
-        questions.extend(level_9::QUESTIONS_ABOUT_RECORDS);
-        questions.extend(level_9::QUESTIONS_ABOUT_REGISTRY);
-        questions.extend(level_9::QUESTIONS_ABOUT_TOPICS);
-    }
-    if has_level_8 {
-        contents.members.push(level_8::tell(local, &brokers));
-        // An orderly stop deletes the journal.
-        level_8::write_checkpoints(local, end == End::Killed);
-        questions.extend(level_8::QUESTIONS);
-    }
-    contents.producer_id = brokers.producer(None).id;
+    level_8::make_hole(local);
+    compact(local);
+    let mut members = join_groups(local, &brokers);
+    let open_producer_id = write_transactions(local, &brokers);
+    add_user(local, "bob", "SCRAM-SHA-256", "write --topic pri --prefixed");
+    run(local, "acls deny bob all --group classic --host 192.0.2.1");
+    run(local, "quotas set connection_creation_rate=100 --ip 192.0.2.1");
+    level_9::tell(local);
+    members.push(level_8::tell(local, &brokers));
+    // An orderly stop deletes the journal.
+    level_8::write_checkpoints(local, end == End::Killed);
+    let producer_id = brokers.producer(None).id;
     wait_for_replicas(local);
     assert_has_snapshots(local);
-    if offered.contains("command export") {
-        level_10::assert_is_stored(local);
-        contents.is_exported = end == End::Stopped;
+    level_10::assert_is_stored(local);
+    let questions = [
+        &QUESTIONS[..],
+        &level_8::QUESTIONS,
+        &level_9::QUESTIONS_ABOUT_RECORDS,
+        &level_9::QUESTIONS_ABOUT_REGISTRY,
+        &level_9::QUESTIONS_ABOUT_TOPICS,
+    ];
+    Contents {
+        answers: answers::ask(local, &questions.concat()),
+        producer_id,
+        open_producer_id: Some(open_producer_id),
+        members,
+        has_users: true,
+        has_level_8: true,
+        has_level_9: true,
+        is_exported: end == End::Stopped,
     }
-    contents.answers = answers::ask(local, &questions);
-    contents
 }
 
 fn produce(local: &Local, arguments: &str, lines: &str) {
@@ -126,8 +112,6 @@ fn write_topics(local: &Local, brokers: &Brokers) {
         let lines: String = (0..10).map(|key| format!("{key}:{codec} {key}\n")).collect();
         produce(local, &format!("orders --compression {codec}"), &lines);
     }
-    // Before the restarts, which write checkpoints. Until then 60c283d does not store the start of a log, and lists a
-    // deleted topic, which later releases take for a lost log.
     brokers.delete_records("orders", 3);
     run(local, "topics delete deleted");
     for node in 1..=3 {

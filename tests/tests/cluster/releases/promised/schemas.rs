@@ -1,11 +1,7 @@
-//! The part of the [tour](super::tour) with schemas, and with the other commands since ce1c4341. Add steps, and do not
-//! change any.
+//! The part of the [tour](super::tour) with schemas, and the routes of the schema registry.
 
-use kraft_tests::cluster::free_ports;
-
-use super::http;
 use super::observer::Observer;
-use crate::releases::program::{words, write};
+use crate::releases::program::{head_and_body, words, write};
 use crate::releases::registry::Registry;
 
 const FILES: [(&str, &str); 5] = [
@@ -20,19 +16,54 @@ const FILES: [(&str, &str); 5] = [
     ("user.json", r#"{"type": "object", "properties": {"age": {"type": "integer"}}}"#),
 ];
 
+/// The subject and the context are called as in the manual. `G` stands for the GUID of the schema 1.
+const REQUESTS: [&str; 36] = [
+    "GET /",
+    "GET /schemas/types",
+    "GET /v1/metadata/id",
+    "GET /v1/metadata/version",
+    r#"POST /subjects/S/versions {"schema":"\"string\""}"#,
+    r#"POST /subjects/S {"schema":"\"string\""}"#,
+    r#"POST /compatibility/subjects/S/versions?verbose=true {"schema":"\"int\""}"#,
+    r#"POST /compatibility/subjects/S/versions/latest {"schema":"\"int\""}"#,
+    "GET /schemas",
+    "GET /schemas/ids/1?fetchMaxId=true",
+    "GET /schemas/ids/1/schema",
+    "GET /schemas/ids/1/subjects",
+    "GET /schemas/ids/1/versions",
+    "GET /schemas/guids/G",
+    "GET /schemas/guids/G/ids",
+    "GET /subjects",
+    "GET /subjects/S/versions",
+    "GET /subjects/S/versions/latest?format=resolved",
+    "GET /subjects/S/versions/-1/schema",
+    "GET /subjects/S/versions/1/referencedby",
+    r#"PUT /config {"compatibility":"FULL"}"#,
+    "GET /config",
+    "DELETE /config",
+    r#"PUT /config/S {"compatibility":"NONE"}"#,
+    "GET /config/S",
+    "DELETE /config/S",
+    r#"PUT /mode/S {"mode":"READONLY"}"#,
+    "GET /mode/S",
+    "DELETE /mode/S",
+    "GET /mode",
+    "DELETE /subjects/S/versions/1",
+    r#"POST /contexts/.NAME/subjects/S/versions {"schema":"\"int\""}"#,
+    "GET /contexts",
+    "DELETE /contexts/.NAME/subjects/S",
+    "DELETE /contexts/.NAME/subjects/S?permanent=true",
+    "DELETE /contexts/.NAME",
+];
+
 /// The combined node 1.
 pub fn with_registry(observer: &mut Observer) {
     FILES.iter().for_each(|(name, text)| write(&observer.local.dir.path().join(name), text));
-    let page = free_ports(1)[0];
     let up = "up --schema | orders-value=order.avsc --detach --port 0 --combined 1 --topic orders";
-    let options = format!("--ui-port {page} --set offsets.topic.num.partitions=1");
-    if observer.run_with(up, &options).is_none() {
-        return;
-    }
+    observer.run_with(up, "--no-ui --set offsets.topic.num.partitions=1");
     records(observer);
     subjects(observer);
-    http::registry(observer, &Registry::of(&observer.local).address);
-    http::page_with_schemas(observer, &format!("127.0.0.1:{page}"));
+    routes(observer);
     observer.run_all(&[
         "hold produce orders",
         "answer register-schema orders-value 50001",
@@ -41,13 +72,6 @@ pub fn with_registry(observer: &mut Observer) {
         "heal --chaos --verify",
     ]);
     observer.ask(&["status --properties java", "status --properties librdkafka"]);
-    // Their output has the form of Redpanda's tool.
-    let json = observer.environment.remove(0);
-    let broker = observer.local.first_broker();
-    for step in ["rpk topic create events", "rpk topic list", "rpk cluster info"] {
-        observer.run_with(step, &format!("--brokers {broker}"));
-    }
-    observer.environment.insert(0, json);
     observer.run("down --delete");
 }
 
@@ -65,7 +89,6 @@ fn subjects(observer: &mut Observer) {
     observer.run_all(&[
         "schemas register | payments-value payment.proto",
         "schemas register | users-value user.json",
-        "schemas register | copies-value order.avsc",
         "schemas register orders-value other.avsc",
         "schemas list",
         "schemas show | orders-value",
@@ -77,4 +100,14 @@ fn subjects(observer: &mut Observer) {
         "schemas delete | users-value",
         "schemas delete --permanent | users-value",
     ]);
+}
+
+fn routes(observer: &mut Observer) {
+    let registry = Registry::of(&observer.local);
+    let guid = registry.call("GET /schemas/ids/1")["guid"].take();
+    let with_guid = format!("/guids/{}", guid.as_str().unwrap_or_default());
+    for request in REQUESTS {
+        let status = registry.send(&request.replace("/guids/G", &with_guid)).status;
+        observer.items.insert(format!("route {} {status}", head_and_body(request).0));
+    }
 }

@@ -1,21 +1,18 @@
-//! Every command once, most of them on a real cluster. The lists of the releases contain these steps, so add
-//! steps, and do not change any.
-
-use std::os::unix::net::UnixDatagram;
+//! Each command once, most of them on a real cluster. The promised items contain the words of these steps.
 
 use kraft_tests::binary::simulation_dir;
 use kraft_tests::cluster::free_ports;
 use kraft_tests::eventually;
-use serde_json::Value;
 
+use super::Items;
 use super::administration::with_declared_cluster;
-use super::containers::{with_compose, with_lasting_engine};
+use super::containers::with_containers;
 use super::crash_test::with_application;
 use super::observer::Observer;
 use super::operations::with_changing_cluster;
 use super::schemas::with_registry;
-use super::{Items, http};
-use crate::releases::program::{append, files, has_extension, printed, words, write};
+use super::variables::with_variables;
+use crate::releases::program::{append, files, has_extension, words, write};
 use crate::releases::requests::Brokers;
 
 const CLUSTER: &str = "TWtVM09FVkJOVGN3TlRKRQ";
@@ -28,10 +25,8 @@ controller.listener.names=CONTROLLER
 controller.quorum.bootstrap.servers=127.0.0.1:19093
 ";
 
-/// They run until somebody ends them. The clusters of the tour run the first three.
-const ENDLESS: [&str; 4] = ["node", "supervise", "observe", "ui"];
-
-pub fn offered(wanted: &Items) -> Items {
+/// Returns all items that the program has.
+pub fn visit(wanted: &Items) -> Items {
     let parts = [
         without_cluster,
         simulations,
@@ -41,8 +36,8 @@ pub fn offered(wanted: &Items) -> Items {
         with_registry,
         with_application,
         with_declared_cluster,
-        with_compose,
-        with_lasting_engine,
+        with_containers,
+        with_variables,
     ];
     std::thread::scope(|scope| {
         let visit = |part: fn(&mut Observer)| {
@@ -56,18 +51,6 @@ pub fn offered(wanted: &Items) -> Items {
     })
 }
 
-/// The commands with options that no step runs.
-pub fn unvisited(items: &Items) -> Vec<&str> {
-    let has = |start: String| items.iter().any(|item| item.starts_with(&start));
-    let steps = items.iter().filter_map(|item| item.strip_prefix("exit ")?.split_once(": "));
-    let steps: Vec<String> = steps.map(|(_, line)| format!("{line} ")).collect();
-    let commands = items.iter().filter_map(|item| item.strip_prefix("command "));
-    commands
-        .filter(|command| has(format!("option {command} -")) && !ENDLESS.contains(command))
-        .filter(|command| !steps.iter().any(|step| step.starts_with(&format!("{command} "))))
-        .collect()
-}
-
 fn without_cluster(observer: &mut Observer) {
     let dir = observer.local.dir.path().to_owned();
     write(&dir.join("node.properties"), NODE);
@@ -75,15 +58,11 @@ fn without_cluster(observer: &mut Observer) {
         "--version",
         "version",
         "completion bash",
-        "no-such-command",
-        "status --no-such-option",
         "status --dir nowhere",
         "topics list --dir nowhere",
         "storage random-uuid",
         &format!("storage format | --cluster-id {CLUSTER} --config node.properties --standalone"),
         "storage info | --config node.properties",
-        &format!("kafka-storage format -t {CLUSTER} -c node.properties -s --ignore-formatted"),
-        "kafka-storage info -c node.properties",
         "storage set-epoch | --config node.properties --epoch 5",
         "check --states 100 | quorum",
         "check --mutate majority-is-half | --report found.json",
@@ -92,13 +71,8 @@ fn without_cluster(observer: &mut Observer) {
         "run --docker-api -- false",
         "run --docker-api -- ./missing",
     ]);
-    let models = observer.run("check --list").unwrap_or_default();
-    observer.items.extend(names(&models).map(|name| format!("model {name}")));
-    http::docker(observer);
-}
-
-fn names(list: &Value) -> impl Iterator<Item = &str> {
-    list.as_array().into_iter().flatten().filter_map(|item| item["name"].as_str())
+    let models = observer.run("check --list");
+    observer.note_names("model", &models);
 }
 
 fn simulations(observer: &mut Observer) {
@@ -113,18 +87,9 @@ fn simulations(observer: &mut Observer) {
 
 /// Three controllers, and the broker 4.
 fn with_cluster(observer: &mut Observer) {
-    let dir = observer.local.dir.path().to_owned();
-    let (metrics, page) = (address(), free_ports(1)[0]);
-    let systemd = UnixDatagram::bind(dir.join("notices")).expect("a socket");
-    observer.environment.push(("NOTIFY_SOCKET", dir.join("notices").into()));
-    let has_page = printed(&observer.local.output(&["up", "--help"])).contains("--ui-port");
-    let options = if has_page { format!("--ui-port {page}") } else { String::new() };
-    observer.run_with("up | --detach --port 0 --controllers 3 --brokers 1", &options);
-    let (mut notice, _) = ([0; 7], systemd.set_nonblocking(true));
-    if systemd.recv(&mut notice).is_ok() {
-        observer.items.insert(format!("notice {}", String::from_utf8_lossy(&notice)));
-    }
-    drop(systemd);
+    let metrics = address();
+    let page = format!("--ui-port {}", free_ports(1)[0]);
+    observer.run_with("up | --detach --port 0 --controllers 3 --brokers 1", &page);
     let settings = format!(
         "metrics.listener={metrics}\ntrace.dir=traces\ngroup.initial.rebalance.delay.ms=0\n\
          offsets.topic.num.partitions=1\nbroker.rack=north\n"
@@ -137,18 +102,10 @@ fn with_cluster(observer: &mut Observer) {
             .then_some(())
     });
     topics(observer);
-    http::node(observer, &metrics);
-    if observer.run("groups list").is_some() {
-        groups(observer);
-        transactions(observer, &metrics);
-        kafkas_tools(observer);
-    }
-    http::metrics(observer, &metrics);
+    groups(observer);
+    transactions(observer, &metrics);
     quorum(observer);
     faults(observer);
-    if has_page {
-        http::page(observer, &format!("127.0.0.1:{page}"));
-    }
     observer.run("down");
     stored_files(observer);
 }
@@ -183,22 +140,11 @@ fn topics(observer: &mut Observer) {
         "status",
         "status --verify",
     ]);
-    if observer.run("produce orders --header source=tour").is_some() {
-        observer.local.feed(&words("produce orders -p 0 -K : -H source=tour"), b"\xff:\xff\n");
-    }
-    observer.ask(&["consume | orders --from-beginning --exit-at-end"]);
-    configs(observer, "topic", "orders");
-    configs(observer, "broker", "4");
-}
-
-/// The keys that have an effect.
-fn configs(observer: &mut Observer, kind: &str, name: &str) {
-    let step = format!("configs describe {kind} | {name} --all");
-    let configs = observer.run(&step).unwrap_or_default()["configs"].take();
-    let has_effect = |config: &&Value| config["without_effect"].is_null();
-    let configs = configs.as_array().into_iter().flatten().filter(has_effect);
-    let names = configs.filter_map(|config| config["name"].as_str());
-    observer.items.extend(names.map(|name| format!("config {kind} {name}")));
+    observer.local.feed(&words("produce orders -p 0 -K : -H source=tour"), b"\xff:\xff\n");
+    observer.ask(&[
+        "consume | orders --from-beginning --exit-at-end",
+        "configs describe | topic orders --all",
+    ]);
 }
 
 fn groups(observer: &mut Observer) {
@@ -215,12 +161,10 @@ fn groups(observer: &mut Observer) {
         "quotas set | consumer_byte_rate=1000000 --user ann",
     ]);
     observer.ask(&["quotas list"]);
-    if observer.run("consume --share workers | orders --from-beginning --exit-at-end").is_some() {
-        observer.ask(&["groups describe workers"]);
-        observer.run("configs alter group | workers --set share.delivery.count.limit=3");
-        configs(observer, "group", "workers");
-    }
+    observer.run("consume --share workers | orders --from-beginning --exit-at-end");
+    observer.ask(&["groups describe workers"]);
     observer.run_all(&[
+        "configs alter | group workers --set share.delivery.count.limit=3",
         "features describe",
         "features upgrade",
         "features downgrade | transaction.version=1 --dry-run",
@@ -231,14 +175,9 @@ fn transactions(observer: &mut Observer, metrics: &str) {
     observer.run("topics create | transfers");
     Brokers::of(&observer.local).begin("writer", "transfers");
     observer.ask(&["transactions list", "transactions describe | writer"]);
-    observer.run_all(&[
-        "kafka-transactions list",
-        "kafka-transactions describe --transactional-id writer",
-        "kafka-transactions describe-producers --topic transfers --partition 0",
-    ]);
     // Labels appear only with values.
     let has_labels = |observer: &mut Observer, name: &str| {
-        http::metrics(observer, metrics);
+        observer.note_metrics(metrics);
         observer.items.iter().any(|item| item.contains(name) && item.contains('{')).then_some(())
     };
     observer.run("quotas set | producer_byte_rate=1000 --client-id kraft");
@@ -248,31 +187,13 @@ fn transactions(observer: &mut Observer, metrics: &str) {
     });
     observer.run("quotas remove | --client-id kraft");
     eventually("a group lags", || has_labels(observer, "_consumergroup_"));
-    let is_own = |item: &str| item.starts_with("metric ") && !item.contains("certificate_expires");
-    observer.repeat(is_own, |observer| http::metrics(observer, metrics));
+    let is_own = |item: &str| item.starts_with("metric ") && !item.contains("certificate");
+    observer.repeat(is_own, |observer| observer.note_metrics(metrics));
     // Without its coordinator the transaction hangs.
     observer.run("topics delete | __transaction_state");
     let find = "transactions find-hanging | transfers --max-transaction-timeout 0s";
-    eventually("the transaction hangs", || observer.run(find)?.get(0).map(drop));
-    observer.run_all(&[
-        "kafka-transactions find-hanging --broker-id 4",
-        "transactions abort | transfers/0 --start-offset 0",
-        "kafka-transactions abort --topic transfers --partition 0 --start-offset 0",
-    ]);
-}
-
-fn kafkas_tools(observer: &mut Observer) {
-    // Their output has Kafka's form.
-    let json = observer.environment.remove(0);
-    observer.run_all(&[
-        "kafka-topics --list",
-        "kafka-console-producer --topic orders",
-        "kafka-console-consumer --topic orders --from-beginning --max-messages 1",
-        "kafka-consumer-groups --list",
-        "kafka-configs --describe --entity-type topics --entity-name orders",
-        "kafka-broker-api-versions",
-    ]);
-    observer.environment.insert(0, json);
+    eventually("the transaction hangs", || observer.run(find).get(0).map(drop));
+    observer.run("transactions abort | transfers/0 --start-offset 0");
 }
 
 fn quorum(observer: &mut Observer) {
@@ -296,8 +217,6 @@ fn faults(observer: &mut Observer) {
         "slow 2 10ms",
         "answer produce orders/0 NOT_LEADER_OR_FOLLOWER",
         "pause 3",
-    ]);
-    observer.run_all(&[
         "resume 3",
         "heal",
         "kill 3 --stay-down",
@@ -323,9 +242,7 @@ fn stored_files(observer: &mut Observer) {
 fn with_secure_cluster(observer: &mut Observer) {
     let metrics = address();
     let up = "up --secure | --detach --port 0 --combined 1";
-    if observer.run_with(up, &format!("--set metrics.listener={metrics}")).is_none() {
-        return;
-    }
+    observer.run_with(up, &format!("--set metrics.listener={metrics}"));
     write(&observer.local.dir.path().join("password"), "the-password-of-a-test");
     observer.run_all(&[
         "users add | ann --password-file password",
@@ -336,7 +253,7 @@ fn with_secure_cluster(observer: &mut Observer) {
     observer.ask(&["users list", "acls list"]);
     observer.run_all(&["acls remove | --user ann", "users remove | ann", "roll"]);
     let is_own = |item: &str| item.starts_with("metric kraft_certificate");
-    observer.repeat(is_own, |observer| http::metrics(observer, &metrics));
+    observer.repeat(is_own, |observer| observer.note_metrics(&metrics));
 
     let config = "--config controller.properties";
     let tls =

@@ -1,18 +1,20 @@
-//! Runs commands, and notes their exit codes and the fields of their JSON.
+//! Runs commands, and notes their exit codes and the fields of their JSON. It also notes metrics.
 
 use std::time::{Duration, Instant};
 
+use kraft_tests::http;
 use kraft_tests::local::Local;
 use kraft_tests::wait::PATIENCE;
 use serde_json::Value;
 
 use super::Items;
+use crate::releases::engine::NO_REAL_ENGINE;
 use crate::releases::program::{printed, words};
 
 pub struct Observer<'a> {
     pub local: Local,
     pub items: Items,
-    /// What the releases have shown. There is nothing while a release is recorded.
+    /// The promised items, some of which appear only after a while.
     wanted: &'a Items,
     /// Of all waits together, so that many missing items do not take long.
     patience: Duration,
@@ -22,35 +24,31 @@ pub struct Observer<'a> {
 
 impl<'a> Observer<'a> {
     pub fn new(wanted: &'a Items) -> Observer<'a> {
-        let environment = vec![("KRAFT_OUTPUT", "json".into())];
+        let environment =
+            vec![("KRAFT_OUTPUT", "json".into()), ("DOCKER_HOST", NO_REAL_ENGINE.into())];
         let (local, items) = (Local::empty(), Items::new());
         Observer { local, items, wanted, patience: PATIENCE, environment }
     }
 
-    /// Runs a command once. Its JSON is listed under the words before `|`. Returns the JSON, or `None` if the program
-    /// does not have this command.
-    pub fn run(&mut self, step: &str) -> Option<Value> {
+    /// Runs a command once. Its JSON is listed under the words before `|`. Returns its first document.
+    pub fn run(&mut self, step: &str) -> Value {
         self.run_with(step, "")
     }
 
     /// The same with further arguments, such as ports, that are not listed.
-    pub fn run_with(&mut self, step: &str, more: &str) -> Option<Value> {
+    pub fn run_with(&mut self, step: &str, more: &str) -> Value {
         let (label, line) = parts(step);
         let mut command = self.local.command(&words(&format!("{line} {more}")));
         let output = command.envs(self.environment.clone()).output().expect("kraft runs");
         let (code, text) = (output.status.code().expect("it ends by itself"), printed(&output));
-        let is_unknown = ["unexpected argument", "unrecognized subcommand"];
         if code != 0 {
             println!("kraft {line}: exit code {code}: {}", text.lines().next().unwrap_or_default());
-        }
-        if is_unknown.iter().any(|it| text.contains(it)) && !line.contains("no-such") {
-            return None;
         }
         self.items.insert(format!("exit {code}: {line}"));
         let documents = serde_json::Deserializer::from_slice(&output.stdout).into_iter();
         let documents: Vec<Value> = documents.map_while(Result::ok).collect();
         documents.iter().for_each(|document| self.note_json(label, "", document));
-        Some(documents.into_iter().next().unwrap_or_default())
+        documents.into_iter().next().unwrap_or_default()
     }
 
     pub fn run_all(&mut self, steps: &[&str]) {
@@ -78,11 +76,26 @@ impl<'a> Observer<'a> {
         }
     }
 
-    /// Notes the values at these JSON pointers, which scripts compare with constants.
-    pub fn note_values(&mut self, label: &str, json: &Value, pointers: &[&str]) {
-        for pointer in pointers {
-            let value = json.pointer(pointer);
-            self.items.extend(value.map(|value| format!("json {label}: {pointer} = {value}")));
+    /// Notes the names in a list of things of this kind.
+    pub fn note_names(&mut self, kind: &str, list: &Value) {
+        let things = list.as_array().into_iter().flatten();
+        let names = things.filter_map(|thing| thing["name"].as_str());
+        self.items.extend(names.map(|name| format!("name {kind} {name}")));
+    }
+
+    /// Notes each metric with its type, and each of its labels.
+    pub fn note_metrics(&mut self, address: &str) {
+        let text = http::get(address, "/metrics").expect("the node has metrics").body;
+        for line in text.lines() {
+            if let Some(name_and_type) = line.strip_prefix("# TYPE ") {
+                self.items.insert(format!("metric {name_and_type}"));
+            } else if !line.starts_with('#')
+                && let Some((name, labels)) = line.split_once('{')
+            {
+                for (label, _) in labels.split("\",").filter_map(|label| label.split_once('=')) {
+                    self.items.insert(format!("metric {name} {{{label}}}"));
+                }
+            }
         }
     }
 
@@ -107,7 +120,7 @@ impl<'a> Observer<'a> {
         if !path.is_empty() {
             let field = format!("json {label}: {path}");
             let typed = kind.map(|kind| format!("{field} {kind}"));
-            // A field that was null in a release may have a value now.
+            // A field that is listed without a type may have any.
             let is_wanted = typed.is_none() || self.wanted.contains(&field);
             self.items.extend(typed.into_iter().chain(is_wanted.then_some(field)));
         }

@@ -1,31 +1,23 @@
-//! The part of the [tour](super::tour) in which a cluster grows, moves its replicas and shrinks. Add steps, and do
-//! not change any.
+//! The part of the [tour](super::tour) in which a cluster grows, moves its replicas and shrinks.
 
 use std::process::Stdio;
 
-use kraft_tests::cluster::free_ports;
 use kraft_tests::eventually;
 
-use super::http;
 use super::observer::Observer;
-use crate::releases::program::{words, write};
+use crate::releases::program::words;
 
 /// The combined node 1, and later the brokers 2 and 3.
 pub fn with_changing_cluster(observer: &mut Observer) {
-    let page = free_ports(1)[0];
     let up = "up --report | --detach --port 0 --combined 1 --racks north --topic orders:2";
     let settings = "--set offsets.topic.num.partitions=1 --set group.initial.rebalance.delay.ms=0";
-    if observer.run_with(up, &format!("--ui-port {page} {settings}")).is_none() {
-        return;
-    }
+    observer.run_with(up, &format!("--no-ui {settings}"));
     for partition in ["0", "1"] {
         observer.local.feed(&["produce", "orders", "-p", partition], b"one\ntwo\nthree\n");
     }
     moves(observer);
     observer.run("consume --group readers | orders --from-beginning --exit-at-end");
     application(observer);
-    kafkas_tools(observer);
-    http::daily_work(observer, &format!("127.0.0.1:{page}"));
 }
 
 fn moves(observer: &mut Observer) {
@@ -42,7 +34,7 @@ fn moves(observer: &mut Observer) {
     ]);
     observer.ask(&["partitions list | orders", "health"]);
     observer.run_all(&["brokers remove 2", "remove 2", "brokers drain | 2", "remove | 2"]);
-    let added = observer.run("add | broker --rack south").unwrap_or_default()["id"].to_string();
+    let added = observer.run("add | broker --rack south")["id"].to_string();
     observer.run_with("kill --stay-down", &added);
     let is_unhealthy = |observer: &mut Observer| {
         let health = observer.local.output(&["health"]);
@@ -70,25 +62,4 @@ fn application(observer: &mut Observer) {
     let mut consumer = consume.stdout(Stdio::null()).spawn().expect("kraft starts");
     observer.run("watch | --api fetch --client kraft -n 1");
     consumer.kill().and_then(|()| consumer.wait()).expect("it is ours");
-}
-
-fn kafkas_tools(observer: &mut Observer) {
-    let offsets = r#"{"version":1,"partitions":[{"topic":"orders","partition":0,"offset":2}]}"#;
-    write(&observer.local.dir.path().join("offsets.json"), offsets);
-    // Their output has Kafka's form.
-    let json = observer.environment.remove(0);
-    observer.run_all(&[
-        "kafka-acls --list",
-        "kafka-get-offsets --topic orders",
-        "kafka-cluster cluster-id",
-        "kafka-cluster list-endpoints",
-        "kafka-cluster unregister --id 9",
-        "kafka-reassign-partitions --list",
-        "kafka-leader-election --election-type preferred --all-topic-partitions",
-        "kafka-log-dirs --describe",
-        "kafka-delete-records --offset-json-file offsets.json",
-        "kafka-storage random-uuid",
-        "kafka-run-class kafka.tools.GetOffsetShell --topic orders",
-    ]);
-    observer.environment.insert(0, json);
 }
