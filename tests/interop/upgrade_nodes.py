@@ -15,7 +15,6 @@ PAGE = ROOT / "docs/upgrading.md"
 
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 SCRAM = "org.apache.kafka.common.security.scram.ScramLoginModule required"
-BROKERS_LOGIN = f'listener.name.plaintext.scram-sha-512.sasl.jaas.config={SCRAM} username="broker" password="lily";\n'
 
 
 def commands(heading):
@@ -74,9 +73,6 @@ class Node:
     def level(self) -> str:
         return re.search(r"kraft\.format=(\d+)", (self.folder / "data/meta.properties").read_text())[1]
 
-    def files(self):
-        return {path: path.read_bytes() for path in (self.folder / "data").rglob("*") if path.is_file()}
-
 
 class OperatedNodes(Cluster):
     """`kraft up` of the old release formats the directories. Then the nodes run without its supervisor."""
@@ -94,13 +90,12 @@ class OperatedNodes(Cluster):
         output(call(release, "up", "--detach", "--port", 0, "--dir", self.dir, *self.options))
         status = json.loads(output(call(release, "status", "--output", "json", "--dir", self.dir)))
         output(call(release, "down", "--dir", self.dir))
-        brokers = status["bootstrap"]
-        self.bootstrap = brokers if isinstance(brokers, str) else ",".join(brokers)
+        self.bootstrap = ",".join(status["bootstrap"])
         if self.has_logins:
             self.add_logins()
         folders = [data.parent for data in self.dir.glob("*/data")]
         self.nodes = sorted((Node(self, folder, release) for folder in folders), key=lambda node: node.id)
-        self.wait_for("topics", "create", "first", "--replication-factor", 3, check=lambda _: True)
+        self.wait_for("topics", "create", "first", "--replication-factor", 3)
 
     def close(self):
         for node in self.nodes:
@@ -127,7 +122,8 @@ sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512
 sasl.mechanism.controller.protocol=PLAIN
 listener.name.plaintext.plain.sasl.jaas.config={PLAIN} user_app="tulip";
 listener.name.controller.plain.sasl.jaas.config={PLAIN} username="node" password="rose" user_node="rose";
-{BROKERS_LOGIN}"""
+listener.name.plaintext.scram-sha-512.sasl.jaas.config={SCRAM} username="broker" password="lily";
+"""
         self.login = {"security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN", "sasl.username": "app",
                       "sasl.password": "tulip", "ssl.ca.location": str(certificate)}
         self.login_variables = {"SASL_USERNAME": "app", "SASL_PASSWORD": "tulip", "SSL_CERT_FILE": str(certificate)}
@@ -141,17 +137,15 @@ listener.name.controller.plain.sasl.jaas.config={PLAIN} username="node" password
     def kraft(self, *arguments, **options):
         return output(self.call(*arguments, **options))
 
-    def wait_for(self, *arguments, check):
-        """Repeats a command until it succeeds, with an output that passes the check."""
+    def wait_for(self, *arguments):
+        """Repeats a command until it succeeds."""
         end = time.monotonic() + 60
-        while (done := self.call(*arguments)).returncode != 0 or not check(done.stdout):
+        while (done := self.call(*arguments)).returncode != 0:
             assert time.monotonic() < end, done
             time.sleep(0.1)
 
-    def refusal(self, *arguments):
-        done = self.call(*arguments)
-        assert done.returncode == 1, f"{arguments} has exit code {done.returncode}: {done.stdout}"
-        return done.stderr
+    def levels(self) -> set[str]:
+        return {node.level() for node in self.nodes}
 
     def check_that_all_run(self):
         ended = [node.id for node in self.nodes if node.process.poll() is not None]
