@@ -18,6 +18,7 @@ use kraft_client::{Login, Security};
 use kraft_model::Secret;
 use kraft_platform::{Connection, FileLimit};
 use kraft_sasl::Mechanism;
+use kraft_text::HostPort;
 
 const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
 const REGISTRY_RESPONSE: FileLimit = FileLimit { mebibytes: 64, of: "a response of the registry" };
@@ -58,14 +59,12 @@ impl Server {
 
     pub async fn connect(&self) -> io::Result<Connection> {
         let Server { authority, tls, .. } = self;
-        let usual_port = if tls.is_some() { "443" } else { "80" };
-        let (host, port) = authority
-            .rsplit_once(':')
-            .filter(|(_, port)| !port.ends_with(']'))
-            .unwrap_or((authority, usual_port));
-        let mut stream = kraft_platform::connect_to(&format!("{host}:{port}")).await?;
+        let usual_port = if tls.is_some() { 443 } else { 80 };
+        let address =
+            HostPort::with_default_port(authority, usual_port).map_err(io::Error::other)?;
+        let mut stream = kraft_platform::connect_to(&address.to_string()).await?;
         if let Some(tls) = tls {
-            stream = tls.secure(host.trim_matches(['[', ']']), stream).await?.0;
+            stream = tls.secure(&address.host, stream).await?.0;
         }
         Ok(stream)
     }

@@ -14,6 +14,7 @@ use kraft_peer::{
     Admit, HandshakeError, LinkEvent, Links, LocalPeer, Message, Passes, Timing, identify,
 };
 use kraft_storage::VoterEndpoint;
+use kraft_text::HostPort;
 use serde::Serialize;
 use tokio::sync::mpsc;
 
@@ -139,10 +140,7 @@ pub(crate) fn address_of(replica: &VoterView) -> Option<String> {
 }
 
 pub fn address(endpoint: &VoterEndpoint) -> String {
-    match endpoint.host.contains(':') {
-        true => format!("[{}]:{}", endpoint.host, endpoint.port),
-        false => format!("{}:{}", endpoint.host, endpoint.port),
-    }
+    HostPort::new(&endpoint.host, endpoint.port).to_string()
 }
 
 /// Sends a voter change to the controller at `address`, which should be the leader.
@@ -200,9 +198,8 @@ async fn ask_one<T>(
     question: Message,
     answer: impl Fn(Message) -> Option<T>,
 ) -> Result<(ReplicaKey, T), String> {
-    let (host, port) = address.rsplit_once(':').ok_or("HOST:PORT is expected")?;
-    let host = host.trim_start_matches('[').trim_end_matches(']');
-    let port: u16 = port.parse().map_err(|_| format!("'{port}' is not a port"))?;
+    let address = address.parse::<HostPort>().map_err(|why| why.to_string())?;
+    let (host, port) = (address.host.as_str(), address.port);
     // The pass may be meant for brokers only, so it is shown only where the controller does not answer without it.
     let (hello, pass) =
         match (identify((host, port), access.credentials.as_ref()).await, &access.pass) {

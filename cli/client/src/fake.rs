@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use bytes::{BufMut, Bytes, BytesMut};
 use kraft_model::ErrorCode;
 use kraft_records::RecordBatch;
+use kraft_text::HostPort;
 use proto_kafka::messages::api_versions_response::ApiVersion;
 use proto_kafka::messages::fetch_response::{FetchableTopicResponse, PartitionData};
 use proto_kafka::messages::list_offsets_response::{
@@ -173,11 +174,11 @@ impl FakeBroker {
         let mut log = self.log();
         let hidden = log.leaderless > 0;
         log.leaderless = log.leaderless.saturating_sub(1);
-        let (host, port) = self.address.split_once(':').expect("host:port");
+        let HostPort { host, port } = self.address.parse().expect("host:port");
         let broker = MetadataResponseBroker::default()
             .with_node_id(BrokerId(7))
-            .with_host(StrBytes::from_string(host.to_owned()))
-            .with_port(port.parse().expect("a port"));
+            .with_host(StrBytes::from_string(host))
+            .with_port(port.into());
         let partition = MetadataResponsePartition::default()
             .with_leader_id(BrokerId(if hidden { -1 } else { 7 }))
             .with_replica_nodes(vec![BrokerId(7)]);

@@ -83,7 +83,7 @@ fn token(url: &str) -> Result<Secret, Invalid> {
     let path =
         oauth::file_path(url).ok_or_else(|| wrong("expected file:PATH of a token".into()))?;
     let text = kraft_platform::FileLimit::SETTINGS
-        .read(path)
+        .read_to_string(path)
         .map_err(|why| wrong(format!("cannot read '{path}': {why}")))?;
     Ok(Secret::new(Secret::new(text).expose().trim_ascii()))
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use kraft_model::collect::{CollectByInsert, IndirectSort};
+use kraft_text::HostPort;
 use proto_kafka::messages::MetadataResponse;
 use proto_kafka::messages::metadata_response::{MetadataResponsePartition, MetadataResponseTopic};
 
@@ -17,11 +18,7 @@ pub struct Broker {
 
 impl Broker {
     pub fn address(&self) -> String {
-        if self.host.contains(':') {
-            format!("[{}]:{}", self.host, self.port)
-        } else {
-            format!("{}:{}", self.host, self.port)
-        }
+        HostPort::new(&self.host, self.port).to_string()
     }
 }
 

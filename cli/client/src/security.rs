@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use kraft_platform::Connection;
+use kraft_text::HostPort;
 use kraft_tls::{Client, Invalid, Settings};
 
 use crate::error::ClientError;
@@ -62,8 +63,7 @@ impl Security {
         address: &str,
     ) -> Result<Connection, ClientError> {
         let Some(tls) = &self.tls else { return Ok(stream) };
-        let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
-        let host = host.trim_start_matches('[').trim_end_matches(']');
+        let (host, _) = HostPort::split(address);
         let (stream, _) = tls.secure(host, stream).await.map_err(|error| {
             let address = address.to_owned();
             match error.kind() {

@@ -6,6 +6,7 @@ use kraft_admin::requests::brokers::{self, Brokers};
 use kraft_admin::requests::preconditions::check_cluster_change;
 use kraft_local::target::{Action, Target};
 use kraft_output::{Failure, OutputArgs, list, or_dash, or_unknown, size, table};
+use kraft_text::HostPort;
 
 use super::balance::run_plan;
 use super::configs::config_table;
@@ -30,7 +31,7 @@ pub struct BrokersArgs {
 #[derive(Debug, clap::Subcommand)]
 enum BrokersCommand {
     /// List the registered brokers
-    #[command(alias = "ls")]
+    #[command(visible_alias = "ls")]
     List,
     /// Show a broker's configuration
     Describe {
@@ -115,7 +116,7 @@ fn list_table(listed: &Brokers) -> String {
     let rows = listed.brokers.iter().map(|broker| {
         vec![
             broker.id.to_string(),
-            format!("{}:{}", broker.host, broker.port),
+            HostPort::new(&broker.host, broker.port.try_into().unwrap_or_default()).to_string(),
             or_dash(broker.rack.as_ref()),
             if broker.fenced { "fenced" } else { "unfenced" }.to_owned(),
             or_unknown(broker.replicas),

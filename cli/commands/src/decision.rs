@@ -7,6 +7,7 @@ use kraft_model::{group, transaction};
 use kraft_peer::record::decode;
 use kraft_records::Record;
 use kraft_storage::{METADATA_LOG, VoterNode, decode_voters};
+use kraft_text::HostPort;
 
 /// The controller's decision, or the quorum's own record.
 pub(crate) fn decision(record: &Record<'_>) -> String {
@@ -31,8 +32,10 @@ pub(crate) fn decision(record: &Record<'_>) -> String {
 
 fn voters(value: &[u8]) -> Option<String> {
     let voter = |it: VoterNode| {
-        let endpoints =
-            it.endpoints.iter().map(|at| format!(" {}://{}:{}", at.name, at.host, at.port));
+        let endpoints = it
+            .endpoints
+            .iter()
+            .map(|at| format!(" {}://{}", at.name, HostPort::new(&at.host, at.port)));
         format!("{}{}", it.key.id.0, String::from_iter(endpoints))
     };
     Some(Vec::from_iter(decode_voters(value)?.into_iter().map(voter)).join(", "))

@@ -8,7 +8,7 @@ use kraft_admin::block_on;
 use kraft_admin::requests::preconditions::check_cluster_change;
 use kraft_admin::requests::users::{self, ITERATIONS, User};
 use kraft_client::{Client, ScramMechanism, Secret};
-use kraft_formats::input::{Content, Decoded, FileLimit};
+use kraft_formats::input::FileLimit;
 use kraft_local::cluster::{Cluster, NewClient, add_client};
 use kraft_local::quoting::quoted_path;
 use kraft_local::target::{Action, Target};
@@ -34,10 +34,10 @@ pub struct UsersArgs {
 #[derive(Debug, clap::Subcommand)]
 enum UsersCommand {
     /// List the users with their SCRAM mechanisms
-    #[command(alias = "ls")]
+    #[command(visible_alias = "ls")]
     List,
     /// Add a user, or change the password. It comes from a file or from standard input
-    #[command(alias = "passwd")]
+    #[command(visible_alias = "passwd")]
     Add {
         /// The user's name
         name: String,
@@ -218,11 +218,7 @@ fn warn_of_odd_name(name: &str) {
 /// The first line of a file.
 pub fn read_password(path: &Path) -> Result<Secret, Failure> {
     let failed = || format!("cannot read the password in '{}'", path.display());
-    let decoded =
-        FileLimit::SETTINGS.open(path).and_then(|it| Decoded::new(Box::new(it), Content::Bytes));
-    let text = Secret::new(
-        FileLimit::SETTINGS.read_from(&mut decoded.doing(failed)?.bytes).doing(failed)?,
-    );
+    let text = Secret::new(FileLimit::SETTINGS.read_to_string(path).doing(failed)?);
     password(&text).map_err(|why| Failure::new(failed()).because(why))
 }
 

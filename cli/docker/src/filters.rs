@@ -5,7 +5,6 @@
 use std::io;
 
 use kraft_admin::pattern::Pattern;
-use kraft_text::percent::decode;
 use serde_json::{Value, json};
 
 use crate::http::Query;
@@ -30,11 +29,14 @@ impl Filters {
     /// Reads a line for Ryuk, such as `label=a%3Db&label=c`. Returns `None` unless each part has a name and a value.
     pub(crate) fn of_ryuk(line: &str) -> Option<Filters> {
         let mut by_name = json!({});
-        for pair in line.trim().split('&') {
-            let (name, value) = pair.split_once('=').filter(|(_, value)| !value.is_empty())?;
-            by_name[name][decode(&value.replace('+', " "))] = true.into();
+        for (name, value) in form_urlencoded::parse(line.trim().as_bytes()) {
+            if value.is_empty() {
+                return None;
+            }
+            by_name[&*name][&*value] = true.into();
         }
-        Some(Filters { by_name })
+        // No filter would select everything.
+        (by_name != json!({})).then_some(Filters { by_name })
     }
 
     /// Refuses a filter that is not `known`, nor one for ids, names and labels. It would select nothing.

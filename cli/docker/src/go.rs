@@ -1,11 +1,4 @@
-//! Times as Docker's programs, which are written in Go, read and print them.
-
-use std::time::Duration;
-
-/// In Go, 0 needs no unit.
-pub(crate) fn parse_duration(text: &str) -> Option<Duration> {
-    if text == "0" { Some(Duration::ZERO) } else { kraft_text::parse_duration(text) }
-}
+//! Times as Docker's programs, which are written in Go, print them.
 
 /// A time as `docker ps` words it.
 pub(crate) fn rough_duration(ms: u64) -> String {

@@ -13,7 +13,6 @@ use http_body_util::{BodyExt, Full, StreamBody};
 use hyper::StatusCode;
 use hyper::body::{Bytes, Frame, Incoming};
 use hyper::header::HeaderValue;
-use kraft_text::percent::decode;
 use serde_json::{Value, json};
 
 pub(crate) type Body = UnsyncBoxBody<Bytes, Infallible>;
@@ -92,13 +91,8 @@ pub(crate) struct Query {
 
 impl Query {
     pub(crate) fn of(request: &Request) -> Query {
-        let mut parameters = BTreeMap::new();
-        for pair in request.uri().query().unwrap_or_default().split('&') {
-            if let Some((name, value)) = pair.split_once('=') {
-                parameters.insert(name.to_owned(), decode(&value.replace('+', " ")));
-            }
-        }
-        Query { parameters }
+        let query = request.uri().query().unwrap_or_default();
+        Query { parameters: form_urlencoded::parse(query.as_bytes()).into_owned().collect() }
     }
 
     /// The value of a parameter, which is empty if the request lacks it.

@@ -19,7 +19,6 @@ use crate::container::kind::{Kind, RYUK_PORT};
 use crate::container::process::wait_for_exit;
 use crate::engine::Engine;
 use crate::filters::Filters;
-use crate::go;
 use crate::http::no_body;
 use crate::json::{elements, labels_of, text};
 use crate::real::RealEngine;
@@ -50,7 +49,7 @@ pub(crate) fn start(engine: &Rc<Engine>, ryuk: &Rc<Container>) -> io::Result<()>
 
 /// Returns when no test has been connected for long enough.
 async fn serve(listener: TcpListener, ryuk: &Container) {
-    let setting = |name| ryuk.spec.variable(name).and_then(go::parse_duration);
+    let setting = |name| ryuk.spec.variable(name).and_then(kraft_text::parse_duration);
     let mut patience = setting("RYUK_CONNECTION_TIMEOUT").unwrap_or(CONNECTION_TIMEOUT);
     let mut connections = FuturesUnordered::new();
     loop {

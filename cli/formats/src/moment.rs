@@ -3,7 +3,7 @@
 use std::time::{SystemTime, UNIX_EPOCH};
 
 pub use kraft_text::date::iso;
-use kraft_text::date::{DAY_MS, SECOND_MS, days_until};
+use kraft_text::date::{SECOND_MS, parse_timestamp_ns};
 use kraft_text::parse_duration;
 
 /// Milliseconds since the Unix epoch.
@@ -39,8 +39,7 @@ pub fn parse(text: &str, now_ms: i64) -> Option<i64> {
     if text == "now" {
         return Some(now_ms);
     }
-    let ago = duration_ms(text.strip_prefix('-').unwrap_or(text));
-    ago.map(|ago| now_ms - ago).or_else(|| absolute(text))
+    absolute(text).or_else(|| Some(now_ms - duration_ms(text.strip_prefix('-').unwrap_or(text))?))
 }
 
 /// A date with or without a time and a zone, or a number since the Unix epoch. Ten digits are seconds, as `date +%s`
@@ -51,41 +50,14 @@ pub fn absolute(text: &str) -> Option<i64> {
         let seconds = text.parse::<f64>().ok().filter(|it| whole.len() == 10 && *it < 1e10);
         return seconds.map(|it| (it * SECOND_MS as f64).round() as i64).or(text.parse().ok());
     }
-    let (date, time) = text.split_once(['T', ' ']).unwrap_or((text, ""));
-    let mut parts = date.splitn(3, '-').map(str::parse::<i64>);
-    let mut part = || parts.next()?.ok();
-    let (year, month, day) = (part()?, part()?, part()?);
-    let midnight = days_until(year, month, day)?.checked_mul(DAY_MS)?;
-    let (time, zone) = time.split_at(time.find(['Z', 'U', '+', '-']).unwrap_or(time.len()));
-    midnight.checked_add(time_ms(&time.trim().replace(',', "."))? - zone_ms(zone)?)
-}
-
-/// How far `Z`, `+01`, `+0100` or `+01:00` is ahead of UTC.
-fn zone_ms(text: &str) -> Option<i64> {
-    if ["", "Z", "UTC"].contains(&text) {
-        return Some(0);
-    }
-    let digits = Some(text.replace(':', "")).filter(|it| [3, 5].contains(&it.len()))?;
-    let zone: i64 = format!("{digits:0<5}").parse().ok()?;
-    (zone.abs() <= 1_800 && (zone % 100).abs() < 60)
-        .then_some((zone / 100 * 60 + zone % 100) * 60 * SECOND_MS)
-}
-
-/// `01:55` or `01:55:02.123`.
-fn time_ms(text: &str) -> Option<i64> {
-    if text.is_empty() {
-        return Some(0);
-    }
-    let mut parts = text.splitn(3, ':');
-    let hour: i64 = parts.next()?.parse().ok().filter(|hour| (0..24).contains(hour))?;
-    let minute: i64 = parts.next()?.parse().ok().filter(|minute| (0..60).contains(minute))?;
-    let second: f64 = parts.next().unwrap_or("0").parse().ok()?;
-    let second = Some(second).filter(|second| (0.0..60.0).contains(second))?;
-    Some((hour * 60 + minute) * 60 * SECOND_MS + (second * SECOND_MS as f64).round() as i64)
+    let rounded_ms = (parse_timestamp_ns(text.trim_end())? + 500_000).div_euclid(1_000_000);
+    rounded_ms.try_into().ok()
 }
 
 #[cfg(test)]
 mod tests {
+    use kraft_text::date::DAY_MS;
+
     use super::*;
 
     #[test]
@@ -103,6 +75,7 @@ mod tests {
         assert_eq!(parse("-10m", 1_000_000), Some(400_000));
         assert_eq!(parse("now", 7), Some(7));
         assert_eq!(parse("5", 0), Some(5));
+        assert_eq!(parse("0", 7), Some(0));
         assert_eq!(parse("1970-01-02 00:01", 0), Some(DAY_MS + 60_000));
         assert_eq!(parse("1d", DAY_MS + 5), Some(5));
         for same in [

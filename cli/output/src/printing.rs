@@ -117,7 +117,7 @@ pub fn list<'a, T: ToString + 'a>(items: impl IntoIterator<Item = &'a T>) -> Str
 
 /// Two hexadecimal digits for each byte.
 pub fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(bytes)
 }
 
 /// A value that exists, but that the command could not learn, is shown as `?`.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use kraft_local::verify::{ClusterRef, Decision, history};
 use kraft_model::metadata::{Broker, Image};
 use kraft_output::Failure;
+use kraft_text::HostPort;
 use serde::Serialize;
 
 use super::limits::DECISIONS;
@@ -86,6 +87,6 @@ fn node(broker: &Broker) -> Node {
         (false, true) => "stopping",
         (false, false) => "running",
     };
-    let at = broker.endpoints.first().map(|at| format!("{}:{}", at.host, at.port));
+    let at = broker.endpoints.first().map(|at| HostPort::new(&at.host, at.port).to_string());
     Node { broker: true, state, address: at.unwrap_or_default(), ..Node::default() }
 }

@@ -8,6 +8,7 @@ use kraft_model::metadata::config::{BALANCER_BROKERS, BALANCER_MOVES};
 use kraft_model::metadata::{AutoMoves, Image, Partition, PartitionChange, Record, ResourceKind};
 use kraft_model::quota::QuotaChange;
 use kraft_model::{NodeId, TopicId, TopicPartition};
+use kraft_text::HostPort;
 
 /// How many partitions a sentence names.
 const NAMED: usize = 6;
@@ -57,7 +58,10 @@ impl Words<'_> {
     fn sentence(&mut self, record: &Record) -> Option<String> {
         Some(match record {
             Record::RegisterBroker(it) => {
-                let at = it.endpoints.first().map(|at| format!(" at {}:{}", at.host, at.port));
+                let at = it
+                    .endpoints
+                    .first()
+                    .map(|at| format!(" at {}", HostPort::new(&at.host, at.port)));
                 format!("broker {} registers{}", it.broker, at.unwrap_or_default())
             }
             Record::UnregisterBroker { broker, .. } => format!("broker {broker} is unregistered"),

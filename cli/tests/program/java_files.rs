@@ -23,8 +23,14 @@ fn compare(kind: &str, read: impl Fn(&[u8]) -> Option<Value>) {
     for line in fs::read_to_string(path).expect("Java's results").lines() {
         let (of, input, javas): (String, String, Option<Value>) =
             serde_json::from_str(line).expect(line);
-        if of == kind {
-            let bytes: Vec<u8> = input.chars().map(|byte| byte as u8).collect();
+        let bytes: Vec<u8> = input.chars().map(|byte| byte as u8).collect();
+        // Java takes bytes that are no text into its values, and kraft refuses them.
+        let is_text = match kind {
+            "properties" => !bytes.contains(&0),
+            "file" => !bytes.contains(&0) && str::from_utf8(&bytes).is_ok(),
+            _ => true,
+        };
+        if of == kind && is_text {
             assert_eq!(read(&bytes), javas, "{input:?}");
             *if javas.is_some() { &mut accepted } else { &mut refused } += 1;
         }
@@ -96,7 +102,12 @@ fn a_node_reads_its_file_as_people_save_it() {
         let (config, _) = loaded(file).expect(rack);
         assert!(format!("{config:?}").contains(&format!("rack: Some({rack:?})")), "{rack}");
     }
-    assert!(loaded(b"\xff\xfea\0").expect_err("Java cannot read it either").contains("UTF-16"));
+    let marked = format!("\u{feff}{NODE}broker.rack=Köln");
+    let utf16 = Vec::from_iter(marked.encode_utf16().flat_map(u16::to_le_bytes));
+    let (config, _) = loaded(&utf16).expect("it has its mark");
+    assert!(format!("{config:?}").contains("rack: Some(\"Köln\")"));
+    let error = loaded(&utf16[2..]).expect_err("it has no mark");
+    assert!(error.contains("line 1: it has a zero byte"), "{error}");
 }
 
 #[test]
@@ -148,10 +159,21 @@ fn an_error_in_a_jaas_file_has_its_line_and_no_password() {
         ("KafkaServer {\nC required user_a=\"${tulip}\";\n};", "line 2: a value has ${NAME}"),
         ("KafkaServer { C required user_a=tulip; }\n", "line 1: no semicolon follows the }"),
         ("KafkaClient { C required password=tulip; };", "no section in.KafkaServer or KafkaServer"),
-        ("\u{feff}KafkaServer { C required user_a=tulip; };", "byte order mark"),
     ] {
         let error = with_logins("PLAIN", file, "").expect_err(file);
         assert!(error.contains(expected) && !error.contains("tulip"), "{error}");
+    }
+}
+
+#[test]
+fn a_jaas_file_may_have_a_mark_and_latin_1_only_in_a_comment() {
+    let parse = |bytes: &[u8]| JaasFile::parse(bytes, &JavaOptions::of_variables(|_| None));
+    let file =
+        parse(b"\xef\xbb\xbfA { // ge\xe4ndert\nC required user_a=b; };").expect("it is text");
+    assert_eq!(file.section("A").expect("the mark is no letter")[0].text("user_a"), Some("b"));
+    for wrong in [&b"A {\nC required user_a=\"\xe4\"; };"[..], b"A {\nC required user_\xe4=b; };"] {
+        let error = parse(wrong).expect_err("it would be garbled");
+        assert!(error.starts_with("line 2: it has bytes that are not UTF-8"), "{error}");
     }
 }
 

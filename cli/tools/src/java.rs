@@ -6,25 +6,8 @@ use kraft_output::visible;
 
 /// `Duration.parse`: ISO 8601, from days to seconds.
 pub(crate) fn duration_ms(text: &str) -> Result<i64, &'static str> {
-    let parsed = || {
-        let text = text.to_ascii_uppercase();
-        let text = text.strip_prefix('P').filter(|it| it.ends_with(['D', 'H', 'M', 'S']))?;
-        let (days, time) = text.split_once('T').unwrap_or((text, ""));
-        let mut seconds = if days.is_empty() {
-            0.0
-        } else {
-            days.strip_suffix('D')?.parse::<f64>().ok()? * 86_400.0
-        };
-        let mut rest = time;
-        for (unit, length) in [('H', 3_600.0), ('M', 60.0), ('S', 1.0)] {
-            if let Some((number, after)) = rest.split_once(unit) {
-                seconds += number.parse::<f64>().ok()? * length;
-                rest = after;
-            }
-        }
-        rest.is_empty().then_some((seconds * 1_000.0) as i64)
-    };
-    parsed().ok_or("expected a duration like PT30M or P1DT12H")
+    kraft_model::metadata::config::duration_ms(text)
+        .ok_or("expected a duration like PT30M or P1DT12H")
 }
 
 /// `String.hashCode`.

@@ -2,7 +2,7 @@
 
 use std::io::{self, BufRead, BufReader, IsTerminal, Read, Write};
 
-use kraft_formats::input::{Content, Decoded, RECORD_LIMIT};
+use kraft_formats::input::{Decoded, RECORD_LIMIT};
 use kraft_output::Failure;
 use tokio::sync::mpsc;
 
@@ -20,7 +20,7 @@ pub(crate) fn pieces() -> mpsc::Receiver<io::Result<String>> {
             }
         };
         prompt();
-        let mut input = match Decoded::new(Box::new(io::stdin()), Content::Bytes) {
+        let mut input = match Decoded::new(Box::new(io::stdin())) {
             Ok(decoded) => BufReader::with_capacity(256 * 1024, decoded.bytes),
             Err(error) => return drop(sender.blocking_send(Err(error))),
         };

@@ -1,6 +1,7 @@
 //! `--zookeeper` in the container of a broker: there it stands for that broker.
 
 use kraft_output::Failure;
+use kraft_text::HostPort;
 
 use crate::variable;
 
@@ -36,9 +37,9 @@ pub(crate) fn own_broker() -> Result<String, Failure> {
     let between_brokers =
         key("INTER_BROKER_LISTENER_NAME").unwrap_or_else(|| "PLAINTEXT".to_owned());
     let best = open.min_by_key(|(name, _)| !name.eq_ignore_ascii_case(&between_brokers));
-    match best.and_then(|(_, address)| address.rsplit_once(':')) {
-        Some((host, port)) if bound.is_some() && !["", "0.0.0.0"].contains(&host) => Ok(format!("{host}:{port}")),
-        Some((_, port)) => Ok(format!("127.0.0.1:{port}")),
+    match best.and_then(|(_, address)| address.parse::<HostPort>().ok()) {
+        Some(address) if bound.is_some() && !["", "0.0.0.0"].contains(&address.host.as_str()) => Ok(address.to_string()),
+        Some(address) => Ok(format!("127.0.0.1:{}", address.port)),
         None => Err(refusal
             .because("this container's broker would stand in for it, but has no PLAINTEXT listener")
             .next("use --bootstrap-server with --command-config; KAFKA_ADD_SCRAM creates the first users")),

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 
 use kraft_model::NodeId;
 use kraft_platform::stand_in::{StandIn, locate};
+use kraft_text::HostPort;
 
 use super::Voter;
 
@@ -28,7 +29,7 @@ pub(super) fn listener(text: &str) -> Option<Listener> {
     if name.is_empty() || !name.bytes().all(legal) {
         return None;
     }
-    let (host, port) = host_port(address)?;
+    let HostPort { host, port } = address.parse().ok()?;
     Some(Listener { name: name.to_ascii_uppercase(), host, port })
 }
 
@@ -36,28 +37,17 @@ pub(super) fn listener(text: &str) -> Option<Listener> {
 pub fn voter(text: &str) -> Option<Voter> {
     let (id, address) = text.split_once('@')?;
     let id = id.parse().ok().filter(|&id: &i32| id >= 0).map(NodeId)?;
-    if let Some((host, port)) = host_port(address).filter(|(host, _)| !host.is_empty()) {
+    if let Some(HostPort { host, port }) = with_host(address) {
         return Some(Voter { id, host, port, directory: None });
     }
     let (address, directory) = address.rsplit_once(':')?;
-    let (host, port) = host_port(address).filter(|(host, _)| !host.is_empty())?;
+    let HostPort { host, port } = with_host(address)?;
     Some(Voter { id, host, port, directory: Some(directory.parse().ok()?) })
 }
 
-/// `host:port`. The host may be empty, and is returned without brackets.
-pub(super) fn host_port(text: &str) -> Option<(String, u16)> {
-    let (host, port) = text.rsplit_once(':')?;
-    let port = port.parse().ok()?;
-    let host = match host.strip_prefix('[') {
-        Some(bracketed) => {
-            let address = bracketed.strip_suffix(']')?;
-            address.parse::<std::net::Ipv6Addr>().ok()?;
-            address
-        }
-        None if host.contains([':', '/', '@', ']', ' ']) => return None,
-        None => host,
-    };
-    Some((host.to_owned(), port))
+/// An address to connect to, which needs a host.
+pub(super) fn with_host(text: &str) -> Option<HostPort> {
+    text.parse().ok().filter(|address: &HostPort| !address.host.is_empty())
 }
 
 /// Whether a listener on `host` can be reached only from this computer. Names other than

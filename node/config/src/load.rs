@@ -11,6 +11,7 @@ use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::config::{LEGACY_CLIENTS, TOPIC_KEYS, TopicKey};
 use kraft_model::quota::{Window, Windows};
 use kraft_platform::stand_in::StandIn;
+use kraft_text::HostPort;
 
 use super::error::{ConfigError, ConfigErrors, Warning};
 use super::reader::Reader;
@@ -281,7 +282,7 @@ fn voters(reader: &mut Reader, node_id: NodeId, roles: Roles) -> Vec<Voter> {
 
 fn bootstrap_servers(reader: &mut Reader, voters: &[Voter]) -> Vec<(String, u16)> {
     const KEY: &str = "controller.quorum.bootstrap.servers";
-    let named = |text: &str| endpoint::host_port(text).filter(|(host, _)| !host.is_empty());
+    let named = |text: &str| endpoint::with_host(text).map(|address| (address.host, address.port));
     let servers = reader.parsed(KEY, endpoint::ADDRESS_FORM, named);
     let given = reader.is_given("controller.quorum.voters") || reader.is_given(KEY);
     if voters.is_empty() && servers.is_empty() && !given {
@@ -354,7 +355,7 @@ fn rack_aware_reads(reader: &mut Reader) -> bool {
 fn metrics_listener(reader: &mut Reader) -> Option<String> {
     const KEY: &str = "metrics.listener";
     let text = reader.text(KEY)?;
-    if endpoint::host_port(&text).is_none() {
+    if text.parse::<HostPort>().is_err() {
         reader.conflict(KEY, format!("expected {}", endpoint::ADDRESS_FORM));
     }
     Some(text)

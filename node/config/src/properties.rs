@@ -2,27 +2,19 @@
 //!
 //! `cli/tests/program/java_files.rs` compares the results with Java's.
 
-use std::io::{Error, ErrorKind};
 use std::path::Path;
+
+use kraft_text::encoding::{NotUtf8, decode};
 
 /// Java's white space within a line.
 const SPACE: [char; 3] = [' ', '\t', '\x0c'];
 
-/// The text of a file of properties: UTF-8 if its bytes are valid as such, or else ISO 8859-1, as
-/// Java reads it. A byte order mark is no part of the first key.
+/// The text of a file of properties. If it is not valid UTF-8, it is in ISO 8859-1, as Java reads it.
 ///
 /// # Errors
-/// If the file cannot be read, or is in UTF-16.
+/// If the file cannot be read, or is no text.
 pub fn read(path: &Path) -> std::io::Result<String> {
-    let bytes = kraft_platform::FileLimit::SETTINGS.read(path)?;
-    if let [0xff, 0xfe, ..] | [0xfe, 0xff, ..] = bytes[..] {
-        return Err(Error::new(ErrorKind::InvalidData, "it is in UTF-16; save it in UTF-8"));
-    }
-    let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes);
-    Ok(match std::str::from_utf8(bytes) {
-        Ok(text) => text.to_owned(),
-        Err(_) => bytes.iter().copied().map(char::from).collect(),
-    })
+    decode(&kraft_platform::FileLimit::SETTINGS.read(path)?, NotUtf8::Latin1)
 }
 
 /// A `key=value`, and the number of the line on which it begins, counted from 1.

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use kraft_text::HostPort;
+
 use super::endpoint;
 use super::listeners::{EXPOSED, Listeners};
 use super::reader::Reader;
@@ -49,7 +51,7 @@ pub(super) fn read(reader: &mut Reader, listeners: &Listeners) -> RegistryConfig
         None => of_clients.min_by_key(|it| (!listeners.sasl.contains_key(*it), !is_encrypted(it))),
     };
     let listener = reader.text(LISTENER).and_then(|text| {
-        let Some((host, port)) = endpoint::host_port(&text) else {
+        let Ok(HostPort { host, port }) = text.parse() else {
             reader.conflict(LISTENER, format!("expected {}", endpoint::ADDRESS_FORM));
             return None;
         };
@@ -57,7 +59,7 @@ pub(super) fn read(reader: &mut Reader, listeners: &Listeners) -> RegistryConfig
         if !is_safe && !reader.flag("allow.plaintext") {
             reader.conflict(LISTENER, EXPOSED);
         }
-        Some((host.to_string(), port))
+        Some((host, port))
     });
     let secured_like = secured_like.cloned().unwrap_or_default();
     let is_name = |name: &str| !name.contains([':', '/']) && (name == "*" || !name.contains('*'));

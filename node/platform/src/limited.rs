@@ -5,6 +5,8 @@ use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::path::Path;
 
+use kraft_text::encoding::{NotUtf8, decode};
+
 use super::stand_in::locate;
 
 /// The largest size of a kind of file.
@@ -42,8 +44,7 @@ impl FileLimit {
     }
 
     pub fn read_to_string(self, path: impl AsRef<Path>) -> io::Result<String> {
-        String::from_utf8(self.read(path)?)
-            .map_err(|_| io::Error::new(ErrorKind::InvalidData, "it is not in UTF-8"))
+        decode(&self.read(path)?, NotUtf8::Refuse)
     }
 
     pub fn read_from(self, source: &mut dyn Read) -> io::Result<Vec<u8>> {

@@ -8,6 +8,8 @@ use std::io::{Error, ErrorKind, Result};
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 use std::process::{Command, Stdio};
 
+use kraft_text::HostPort;
+
 use super::stand_in::route;
 
 const CONTAINS_GLIBC: bool = cfg!(all(target_env = "gnu", target_feature = "crt-static"));
@@ -32,11 +34,8 @@ pub fn resolve(host: &str, port: u16) -> Result<Vec<SocketAddr>> {
 
 /// The same for `HOST:PORT`, on another thread.
 pub async fn look_up(address: &str) -> Result<Vec<SocketAddr>> {
-    let parts = address.rsplit_once(':');
-    let parts = parts.and_then(|(host, port)| Some((host.to_owned(), port.parse().ok()?)));
-    let (host, port) = parts.ok_or_else(|| {
-        Error::new(ErrorKind::InvalidInput, format!("'{address}' is not HOST:PORT"))
-    })?;
+    let HostPort { host, port } =
+        address.parse().map_err(|why| Error::new(ErrorKind::InvalidInput, why))?;
     if let Some(found) = route(&host, port).or_else(|| address.parse().ok().map(Ok)) {
         return Ok(vec![found?]);
     }
@@ -75,8 +74,7 @@ fn ask_getent(programs: &[&str], host: &str, port: u16) -> Result<Vec<SocketAddr
 /// From lines like `fe80::1%2 STREAM name`. Each address has one for each kind of socket.
 fn addresses(lines: &str, port: u16) -> Vec<SocketAddr> {
     let address = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
-        [ip, "STREAM", ..] if ip.contains(':') => format!("[{ip}]:{port}").parse().ok(),
-        [ip, "STREAM", ..] => format!("{ip}:{port}").parse().ok(),
+        [ip, "STREAM", ..] => HostPort::new(ip, port).to_string().parse().ok(),
         _ => None,
     };
     lines.lines().filter_map(address).collect()

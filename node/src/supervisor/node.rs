@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use actix::{Actor, Addr, Context, Handler, Message, ResponseFuture};
 use kraft_base::cluster_clock::ClusterClock;
+use kraft_text::HostPort;
 
 use kraft_base::limits::LINK_EVENTS;
 use kraft_base::mailbox::post;
@@ -305,13 +306,12 @@ fn serve_metrics(
     children: &Children,
 ) -> Result<(), NodeError> {
     let Some(bind) = &config.metrics_listener else { return Ok(()) };
-    let (host, port) = bind.rsplit_once(':').unwrap_or((bind, "0"));
-    let port = port.parse().unwrap_or_default();
+    let HostPort { host, port } = bind.parse().expect("the configuration has checked it");
     let fault = |source| {
-        let (listener, host) = ("metrics.listener".to_owned(), host.to_owned());
+        let (listener, host) = ("metrics.listener".to_owned(), host.clone());
         NodeError::Bind { listener, host, port, source, hint: "" }
     };
-    let socket = Socket::bind(host.trim_matches(['[', ']']), port).map_err(fault)?;
+    let socket = Socket::bind(&host, port).map_err(fault)?;
     if let Some(file) = &config.metrics_address_file
         && let Err(error) =
             socket.local_addr().and_then(|at| std::fs::write(file, format!("{at}\n")))
@@ -319,7 +319,7 @@ fn serve_metrics(
         tracing::warn!(%error, file = %file.display(), "the live page will not find this node's metrics");
     }
     let serves =
-        metrics::serve_on(socket.listen().map_err(fault)?, metrics.clone(), config.allow_plaintext);
+        metrics::serve(socket.listen().map_err(fault)?, metrics.clone(), config.allow_plaintext);
     children.spawn("metrics.listener", serves);
     Ok(())
 }

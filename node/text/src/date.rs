@@ -1,6 +1,9 @@
 //! Points in time as text, in UTC.
 
-use time::{Date, Duration, Month, OffsetDateTime};
+use time::format_description::BorrowedFormatItem;
+use time::macros::format_description;
+use time::parsing::Parsed;
+use time::{Date, Duration, Month, OffsetDateTime, Time};
 
 pub const SECOND_MS: i64 = 1_000;
 pub const DAY_MS: i64 = 86_400 * SECOND_MS;
@@ -12,10 +15,48 @@ const CYCLE_DAYS: i64 = 146_097;
 
 const FIRST_DAY: Date = OffsetDateTime::UNIX_EPOCH.date();
 
+type Format = &'static [BorrowedFormatItem<'static>];
+
+const DATE: Format = format_description!("[year]-[month padding:none]-[day padding:none]");
+const BEFORE_TIME: Format = format_description!(version = 2, "[first [T] [ ]]");
+const TIME: Format = format_description!(
+    version = 2,
+    "[hour padding:none]:[minute][optional [:[second][optional [[first [.] [,]][subsecond]]]]]"
+);
+const ZONE: Format = format_description!(
+    version = 2,
+    "[optional [ ]][first [Z] [UTC] [[offset_hour sign:mandatory][optional [[optional [:]][offset_minute]]]]]"
+);
+
+/// Reads `2026-12-24` as days since 1970.
+pub fn parse_date(text: &str) -> Option<i64> {
+    Some((Date::parse(text, DATE).ok()? - FIRST_DAY).whole_days())
+}
+
+/// Reads `01:55` or `01:55:02.5` as nanoseconds since midnight.
+pub fn parse_time_ns(text: &str) -> Option<i128> {
+    Some((Time::parse(text, TIME).ok()? - Time::MIDNIGHT).whole_nanoseconds())
+}
+
+/// Reads `2026-12-24T01:55:02+01:00` as nanoseconds since 1970. The time defaults to midnight, and the zone to UTC.
+pub fn parse_timestamp_ns(text: &str) -> Option<i128> {
+    let mut parsed = Parsed::new().with_hour_24(0)?.with_offset_hour(0)?;
+    let mut rest = parsed.parse_items(text.as_bytes(), DATE).ok()?;
+    if !rest.is_empty() {
+        rest = parsed.parse_items(rest, BEFORE_TIME).ok()?;
+        rest = parsed.parse_items(rest, TIME).ok()?;
+    }
+    if !rest.is_empty() {
+        rest = parsed.parse_items(rest, ZONE).ok()?;
+    }
+    let timestamp = OffsetDateTime::try_from(parsed).ok()?;
+    rest.is_empty().then(|| timestamp.unix_timestamp_nanos())
+}
+
 /// `2026-12-24T01:55:02.123Z`
 pub fn iso(ms: i64) -> String {
     let (year, month, day) = date_of(ms.div_euclid(DAY_MS));
-    let time = time::Time::MIDNIGHT + Duration::milliseconds(ms.rem_euclid(DAY_MS));
+    let time = Time::MIDNIGHT + Duration::milliseconds(ms.rem_euclid(DAY_MS));
     let (hour, minute, second, ms) = time.as_hms_milli();
     format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{ms:03}Z")
 }
@@ -45,6 +86,22 @@ mod tests {
         assert_eq!(iso(-1), "1969-12-31T23:59:59.999Z");
         assert_eq!(iso(i64::MAX), "292278994-08-17T07:12:55.807Z");
         assert_eq!(iso(i64::MIN), "-292275055-05-16T16:47:04.192Z");
+    }
+
+    #[test]
+    fn a_timestamp_needs_only_its_date() {
+        for (text, seconds) in [
+            ("1970-01-02", 86_400),
+            ("1970-1-2 0:01", 86_460),
+            ("1970-01-01T00:00:07Z", 7),
+            ("1970-01-01T01:00+01", 0),
+            ("1970-01-01T00:00-00:30", 1_800),
+        ] {
+            assert_eq!(parse_timestamp_ns(text), Some(seconds * 1_000_000_000), "{text}");
+        }
+        for text in ["70-01-01", "1970-01-01T", "1970-01-01T01", "1970-01-01T00:00Zulu"] {
+            assert_eq!(parse_timestamp_ns(text), None, "{text}");
+        }
     }
 
     #[test]

@@ -1,4 +1,5 @@
-//! Dates, durations, sizes and counts as people read them, and the escapes of JSON Pointers and URLs.
+//! Text files, addresses, dates, durations, sizes and counts as people write and read them, and the escapes of JSON
+//! Pointers and URLs.
 //!
 //! Schemas, the judges of applications, the audit log and the commands all need these few functions. They are a crate of
 //! their own so that a pure crate can have a plural or a calendar without depending on a server or a client.
@@ -7,9 +8,12 @@
 
 pub mod date;
 mod durations;
+pub mod encoding;
+mod host_port;
 pub mod json_pointer;
 pub mod percent;
 mod quantities;
 
 pub use durations::parse_duration;
+pub use host_port::{HostPort, NotHostPort};
 pub use quantities::{counted, duration, grouped, size};

@@ -1,7 +1,6 @@
 //! The contents of a certificate.
 
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use ring::digest::{SHA256, digest};
@@ -100,12 +99,7 @@ fn attribute(attribute: &AttributeTypeAndValue<'_>) -> String {
             format!("{keyword}={}", escaped(&String::from_utf8_lossy(value.as_bytes())))
         }
         None => {
-            let bytes = value.to_der_vec().unwrap_or_default();
-            let hex = bytes.iter().fold(String::new(), |mut text, byte| {
-                // Writing to a String cannot fail.
-                let _ = write!(text, "{byte:02x}");
-                text
-            });
+            let hex = hex::encode(value.to_der_vec().unwrap_or_default());
             format!("{}=#{hex}", keyword(&oid).unwrap_or(&oid))
         }
     }

@@ -105,7 +105,7 @@ fn a_bad_file_is_refused_with_its_line_and_changes_nothing() {
         ),
         ("- name: a\n  config:\n    segment.ms: 1\n    retention.ms: soon", "line 6: topic a"),
         ("  config:", "line 3: 'config:' has nothing below it"),
-        ("  config: {retention.ms: 1w}", "the units ms, s, m, h and d"),
+        ("  config: {retention.ms: 1M}", "the units ms, s, m, h and d"),
         ("  config: {retention.hours: 1}", "retention.ms=12h"),
         ("acls:", "line 3: 'acls:' has nothing below it"),
         ("acls: [{principal: ann, allow: read, topic: a}]", "line 3: 'ann' is not a principal"),

@@ -55,7 +55,8 @@ fn read_pem(path: &Path) -> io::Result<String> {
         if file.is_file()
             && file.extension().is_some_and(|end| end == "pem" || end == "crt" || end == "0")
         {
-            text += &read_properties(&file)?;
+            // Such a directory may also have certificates in DER, which are passed over.
+            text += &String::from_utf8_lossy(&kraft_platform::FileLimit::SETTINGS.read(&file)?);
         }
     }
     Ok(text)

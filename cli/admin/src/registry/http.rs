@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use hyper::{Response, header};
 use kraft_client::Security;
+use kraft_text::HostPort;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
@@ -37,11 +38,9 @@ fn server(url: &str, value: &dyn Fn(&str) -> Option<String>) -> Result<Server, S
     let (user, authority) = authority
         .rsplit_once('@')
         .map_or((None, authority), |it| (Some(percent::decode(it.0)), it.1));
-    let port =
-        authority.rsplit_once(':').filter(|it| !it.1.ends_with(']')).map(|it| it.1.parse::<u16>());
     if !["http", "https"].contains(&scheme)
         || authority.is_empty()
-        || port.is_some_and(|it| it.is_err())
+        || HostPort::with_default_port(authority, 0).is_err()
         || !rest.bytes().all(|it| it.is_ascii_graphic())
     {
         return Err("it is not like http://HOST:PORT or https://USER:PASSWORD@HOST".to_owned());

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use kraft_model::raft::{VoterChange, VoterChangeError};
 use kraft_model::{DirectoryId, NodeId, ReplicaKey};
 use kraft_storage::VoterEndpoint;
+use kraft_text::HostPort;
 use serde::Serialize;
 
 use super::quorum::QuorumAccess;
@@ -283,9 +284,8 @@ fn named(voter: &Voter) -> Option<ReplicaKey> {
 }
 
 fn parsed(address: &str) -> Option<VoterEndpoint> {
-    let (host, port) = address.rsplit_once(':')?;
-    let host = host.trim_start_matches('[').trim_end_matches(']').to_owned();
-    Some(VoterEndpoint { name: CONTROLLER.to_owned(), host, port: port.parse().ok()? })
+    let HostPort { host, port } = address.parse().ok()?;
+    Some(VoterEndpoint { name: CONTROLLER.to_owned(), host, port })
 }
 
 fn absent(id: i32) -> NoTarget {

@@ -3,6 +3,7 @@
 use std::num::NonZeroUsize;
 
 use kraft_docker::compose::ServiceRow;
+use kraft_text::HostPort;
 use serde::Serialize;
 use serde_json::json;
 
@@ -25,8 +26,8 @@ impl Publisher<'_> {
     fn parse(text: &str) -> Option<Publisher<'_>> {
         let (outside, inside) = text.split_once("->")?;
         let ((host, published), (target, protocol)) =
-            (outside.rsplit_once(':')?, inside.split_once('/')?);
-        let (target_port, published_port) = (target.parse().ok()?, published.parse().ok()?);
+            (HostPort::split(outside), inside.split_once('/')?);
+        let (target_port, published_port) = (target.parse().ok()?, published?.parse().ok()?);
         Some(Publisher { host, target_port, published_port, protocol })
     }
 }
@@ -56,7 +57,9 @@ pub(super) fn address(
     let row = replicas.get(index.get() - 1).filter(|row| row.is_running());
     let row = row.ok_or_else(|| format!("its container {index} is not running"))?;
     match publishers(row).iter().find(|publisher| publisher.target_port == port) {
-        Some(Publisher { host, published_port, .. }) => Ok(format!("{host}:{published_port}")),
+        Some(Publisher { host, published_port, .. }) => {
+            Ok(HostPort::new(host, *published_port).to_string())
+        }
         None if row.ports.is_empty() => Err("it publishes no ports".to_owned()),
         None => Err(format!("it publishes only {}", row.ports.join(", "))),
     }

@@ -2,7 +2,7 @@
 //! JSON, rows of a database and plain bytes in the same way, and can leave out single fields.
 
 use std::collections::{BTreeMap, HashSet};
-use std::fmt::{self, Write};
+use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use kraft_text::json_pointer;
@@ -359,12 +359,7 @@ fn shown(text: &str) -> String {
 }
 
 fn hexadecimal(bytes: &[u8]) -> String {
-    let mut hexadecimal = "0x".to_owned();
-    for byte in bytes {
-        // Writing to a String cannot fail.
-        let _ = write!(hexadecimal, "{byte:02x}");
-    }
-    hexadecimal
+    format!("0x{}", hex::encode(bytes))
 }
 
 fn add_fields_of_text(text: &str, fields: &mut BTreeMap<String, String>) {

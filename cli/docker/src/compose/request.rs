@@ -6,6 +6,8 @@ use std::{fs, io};
 
 use serde_json::Value;
 
+use kraft_text::parse_duration;
+
 use super::file::{FileContent, Project, Service};
 use super::lifetime::Lifetime;
 use super::plan::{Step, container_name};
@@ -14,7 +16,6 @@ use crate::container::spec::{
     ContainerSpec, Endpoint, HealthCheck, HostConfig, Mount, NetworkingConfig, PortBinding,
     RestartPolicy, Words,
 };
-use crate::go::parse_duration;
 use crate::json::{elements, text};
 
 pub(super) const SERVICE_LABEL: &str = "com.docker.compose.service";

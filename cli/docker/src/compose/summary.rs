@@ -7,6 +7,7 @@ use kraft_local::cluster::SupervisorState;
 use kraft_local::quoting::quoted;
 use kraft_output::{Failure, notice};
 use kraft_platform::stand_in::is_own_address;
+use kraft_text::HostPort;
 use serde::Serialize;
 
 use super::client::{Client, service_of};
@@ -158,7 +159,8 @@ fn answers_as(containers: &[Overview]) -> Option<String> {
 fn addresses(container: &Overview, node: &NodeOverview, has_host_network: bool) -> Vec<String> {
     let (mut usable, mut others) = (Vec::new(), Vec::new());
     for listener in &node.listeners {
-        let address = format!("{}:{}", listener.advertised_host, listener.advertised_port);
+        let address =
+            HostPort::new(&listener.advertised_host, listener.advertised_port).to_string();
         let is_published = container.ports.iter().any(|port| {
             (port.host_port, port.container_port)
                 == (listener.advertised_port, listener.container_port)

@@ -13,6 +13,7 @@ use hyper::{Request, Response, header};
 use kraft_admin::http;
 use kraft_platform::FileLimit;
 use kraft_shell::{Arguments, Context, Status, parse_duration};
+use kraft_text::HostPort;
 
 /// curl's exit code for a status from 400 on, if it has `--fail`.
 const REFUSED: i32 = 22;
@@ -56,7 +57,7 @@ fn ask(
     limit: Duration,
 ) -> io::Result<Response<Vec<u8>>> {
     let (address, path) = url.split_once('/').unwrap_or((url, ""));
-    let (host, port) = address.split_once(':').unwrap_or((address, "80"));
+    let (host, port) = HostPort::split(address);
     let method = arguments.value('X').unwrap_or(if arguments.has('d') { "POST" } else { "GET" });
     let mut request =
         Request::builder().method(method).uri(format!("/{path}")).header(header::HOST, address);
@@ -75,7 +76,7 @@ fn ask(
         None => data.to_owned(),
     };
     let limit = limit.min(context.time_left().unwrap_or(limit));
-    exchange(context.dial(host, port)?, request, body, limit)
+    exchange(context.dial(host, port.unwrap_or("80"))?, request, body, limit)
 }
 
 /// The shell has only threads, so each request gets a runtime of its own.

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::{fs, io};
 
 use kraft_shell::Context;
+use kraft_text::HostPort;
 
 use super::zookeeper_notes::CONTROLLER_ID;
 use crate::container::files::SPARE_DATA_DIR;
@@ -79,7 +80,8 @@ fn place(context: &Context) -> PathBuf {
 
 /// The history of the stand-in for ZooKeeper that this broker has joined.
 fn history_of_controller(context: &Context) -> Option<String> {
-    let (id, address) = context.variable("KAFKA_CONTROLLER_QUORUM_VOTERS").split_once('@')?;
-    let (host, _port) = address.split_once(':').filter(|_| id == CONTROLLER_ID)?;
+    let voter = context.variable("KAFKA_CONTROLLER_QUORUM_VOTERS").split_once('@');
+    let (_, address) = voter.filter(|(id, _)| *id == CONTROLLER_ID)?;
+    let (host, _) = HostPort::split(address);
     fs::read_to_string(context.container.host(host)?.dir().join(HISTORY)).ok()
 }

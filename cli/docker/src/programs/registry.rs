@@ -4,6 +4,7 @@ use std::io;
 use std::time::Duration;
 
 use kraft_shell::{Context, Status};
+use kraft_text::HostPort;
 
 use super::kraft;
 use super::zookeeper_clients::bootstrap_servers;
@@ -49,6 +50,6 @@ fn name_brokers(context: &mut Context) -> io::Result<()> {
 /// Reads `kafka:9092` or `PLAINTEXT://kafka:9092`.
 fn address(text: &str) -> Option<Address> {
     let text = text.trim().rsplit("://").next().filter(|text| !text.is_empty())?;
-    let (host, port) = text.rsplit_once(':').unwrap_or((text, ""));
-    Some(Address { host: host.to_owned(), port: port.parse().ok() })
+    let (host, port) = HostPort::split(text);
+    Some(Address { host: host.to_owned(), port: port.and_then(|port| port.parse().ok()) })
 }

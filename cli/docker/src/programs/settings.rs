@@ -9,6 +9,7 @@ use std::{fs, io};
 use kraft_config::{parse_properties, variable_of_key};
 use kraft_local::container::mounted_configuration;
 use kraft_shell::{Context, evaluate, unsupported};
+use kraft_text::HostPort;
 
 use crate::container::vendor::{DEFAULTS_DIR, Vendor};
 
@@ -124,10 +125,11 @@ impl Settings {
         let (_, address) = listeners
             .filter(|(name, _)| is_open(*name))
             .min_by_key(|(name, _)| *name != between_brokers)?;
-        match address.rsplit_once(':')? {
-            ("" | "0.0.0.0", port) => Some(format!("{}:{port}", context.container.host_name())),
-            _ => Some(address.to_owned()),
+        let mut address: HostPort = address.parse().ok()?;
+        if ["", "0.0.0.0"].contains(&address.host.as_str()) {
+            address.host = context.container.host_name().to_owned();
         }
+        Some(address.to_string())
     }
 }
 

@@ -11,6 +11,7 @@ use std::{fs, io};
 
 use kraft_platform::stand_in::{StandIn, is_own_address};
 use kraft_shell::Context;
+use kraft_text::HostPort;
 use serde::{Deserialize, Serialize};
 
 use crate::container::files::READY_MARK;
@@ -55,7 +56,8 @@ pub(super) fn note_leader(zookeeper: &Context) {
 /// The first host and its port in an address such as `a:2181,b:2181/kafka`.
 pub(super) fn first_server(address: &str) -> (&str, &str) {
     let server = address.split([',', '/']).next().unwrap_or_default();
-    server.split_once(':').unwrap_or((server, "2181"))
+    let (host, port) = HostPort::split(server);
+    (host, port.unwrap_or("2181"))
 }
 
 pub(super) fn has_had_brokers(zookeeper: &StandIn) -> bool {

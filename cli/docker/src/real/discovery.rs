@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use kraft_config::{parse_properties, read_properties};
 use kraft_platform::FileLimit;
+use kraft_text::HostPort;
 use serde_json::Value;
 
 use crate::home::Home;
@@ -19,11 +20,11 @@ const USER_SOCKETS: [(&str, &str); 4] = [
     ("HOME", ".docker/desktop/docker.sock"),
     ("XDG_RUNTIME_DIR", "podman/podman.sock"),
 ];
-const DEFAULT_PORT: &str = "2375";
+const DEFAULT_PORT: u16 = 2375;
 
 pub(super) enum Address {
     Socket(PathBuf),
-    Tcp { host: String, port: String, tls: Option<kraft_tls::Client> },
+    Tcp { host: String, port: u16, tls: Option<kraft_tls::Client> },
 }
 
 /// A place at which an engine may be.
@@ -39,10 +40,11 @@ impl Address {
         match candidate.url.split_once("://") {
             Some(("unix", path)) => Ok(Address::Socket(path.into())),
             Some(("tcp" | "http" | "https", address)) => {
-                let with_port = address.trim_end_matches('/').rsplit_once(':');
-                let (host, port) = with_port.unwrap_or((address, DEFAULT_PORT));
+                let address =
+                    HostPort::with_default_port(address.trim_end_matches('/'), DEFAULT_PORT);
+                let HostPort { host, port } = address.map_err(io::Error::other)?;
                 let tls = candidate.certificates.as_deref().map(tls_client).transpose()?;
-                Ok(Address::Tcp { host: host.to_owned(), port: port.to_owned(), tls })
+                Ok(Address::Tcp { host, port, tls })
             }
             _ => Err(io::Error::other("kraft supports only unix:// and tcp://")),
         }

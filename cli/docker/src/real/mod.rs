@@ -20,6 +20,7 @@ use hyper::upgrade::{self, OnUpgrade};
 use hyper_util::rt::TokioIo;
 use kraft_platform::connect_to;
 use kraft_platform::stand_in::is_own_address;
+use kraft_text::HostPort;
 use serde_json::Value;
 use tokio::net::UnixStream;
 use tokio::time::timeout;
@@ -111,7 +112,7 @@ impl RealEngine {
         match &self.address {
             Address::Socket(path) => Ok(Box::new(UnixStream::connect(path).await?)),
             Address::Tcp { host, port, tls } => {
-                let plain = connect_to(&format!("{host}:{port}")).await?;
+                let plain = connect_to(&HostPort::new(host, *port).to_string()).await?;
                 let Some(tls) = tls else { return Ok(Box::new(plain)) };
                 let (secured, ..) = tls.secure(host, plain).await?;
                 Ok(Box::new(secured))
@@ -190,7 +191,7 @@ impl RealEngine {
     }
 
     fn forward_port(&self, host: &str, port: u16) -> io::Result<()> {
-        let address = format!("{host}:{port}");
+        let address = HostPort::new(host, port).to_string();
         let dial: Dial = Rc::new(move || Box::pin(connect_by_tcp(address.clone())));
         match publish(port, &dial) {
             Ok(tasks) => {

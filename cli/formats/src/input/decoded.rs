@@ -1,28 +1,12 @@
-//! Recognises gzip, UTF-16 and byte order marks by the first bytes of a stream, and undoes them.
+//! Undoes gzip, UTF-16 and a byte order mark in a stream of records. All other bytes pass, because a record need not be text.
 
-use std::io::{self, Cursor, ErrorKind, Read};
+use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};
 
+use encoding_rs::{Decoder, DecoderResult, Encoding, UTF_8};
 use flate2::read::MultiGzDecoder;
+use kraft_text::encoding::BROKEN_UTF_16;
 
 const GZIP: &[u8] = b"\x1f\x8b\x08";
-const UTF_8: &[u8] = b"\xef\xbb\xbf";
-const LITTLE_ENDIAN: &[u8] = b"\xff\xfe";
-const BIG_ENDIAN: &[u8] = b"\xfe\xff";
-const REFUSED: [(&[u8], &str); 5] = [
-    (b"\xff\xfe\0\0", "it is in UTF-32; save it in UTF-8"),
-    (b"\0\0\xfe\xff", "it is in UTF-32; save it in UTF-8"),
-    (b"PK\x03\x04", "it is a zip archive or a workbook; unpack it, or save it as CSV"),
-    (b"\x28\xb5\x2f\xfd", "it is compressed with zstd; unpack it, or use gzip"),
-    (b"\xfd7zX", "it is compressed with xz; unpack it, or use gzip"),
-];
-
-/// What a stream is known to have.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Content {
-    /// So zeros between its first letters mean UTF-16.
-    Text,
-    Bytes,
-}
 
 pub struct Decoded {
     pub bytes: Box<dyn Read>,
@@ -31,46 +15,42 @@ pub struct Decoded {
 }
 
 impl Decoded {
-    pub fn new(mut bytes: Box<dyn Read>, content: Content) -> io::Result<Decoded> {
-        let (mut head, mut layers) = (first_bytes(&mut bytes)?, Vec::new());
-        if head.starts_with(GZIP) {
-            layers.push("gzip");
-            bytes = Box::new(Gzip(MultiGzDecoder::new(Cursor::new(head).chain(bytes))));
-            head = first_bytes(&mut bytes)?;
-        }
-        if let Some((_, why)) = REFUSED.iter().find(|it| head.starts_with(it.0)) {
-            return Err(io::Error::other(*why));
-        }
-        let (mark, unit): (usize, Option<Unit>) = match head[..] {
-            _ if head.starts_with(UTF_8) => (UTF_8.len(), None),
-            _ if head.starts_with(LITTLE_ENDIAN) => (2, Some(u16::from_le_bytes)),
-            _ if head.starts_with(BIG_ENDIAN) => (2, Some(u16::from_be_bytes)),
-            [1..0x80, 0, 1..0x80, 0] if content == Content::Text => (0, Some(u16::from_le_bytes)),
-            [0, 1..0x80, 0, 1..0x80] if content == Content::Text => (0, Some(u16::from_be_bytes)),
-            _ => (0, None),
-        };
-        bytes = Box::new(Cursor::new(head.split_off(mark)).chain(bytes));
-        if let Some(unit) = unit {
+    pub fn new(bytes: Box<dyn Read>) -> io::Result<Decoded> {
+        let Decoded { mut bytes, mut layers } = Decoded::unpacked(bytes)?;
+        let mut head = first_bytes(&mut bytes)?;
+        let (encoding, mark_length) = Encoding::for_bom(&head).unwrap_or((UTF_8, 0));
+        bytes = Box::new(Cursor::new(head.split_off(mark_length)).chain(bytes));
+        if encoding != UTF_8 {
             layers.push("UTF-16");
-            bytes = Box::new(Utf16 { from: bytes, unit, raw: Vec::new(), text: Cursor::default() });
+            bytes = Box::new(Utf16 {
+                from: BufReader::new(bytes),
+                decoder: encoding.new_decoder_without_bom_handling(),
+                text: Cursor::default(),
+                end: None,
+            });
         }
         Ok(Decoded { bytes, layers })
     }
+
+    /// Undoes only gzip.
+    pub(super) fn unpacked(mut bytes: Box<dyn Read>) -> io::Result<Decoded> {
+        let head = first_bytes(&mut bytes)?;
+        let is_gzip = head == GZIP;
+        let bytes = Cursor::new(head).chain(bytes);
+        Ok(match is_gzip {
+            true => {
+                Decoded { bytes: Box::new(Gzip(MultiGzDecoder::new(bytes))), layers: vec!["gzip"] }
+            }
+            false => Decoded { bytes: Box::new(bytes), layers: Vec::new() },
+        })
+    }
 }
 
-/// Up to four. It waits for more only within a mark, because a person may be typing.
+/// Enough for any mark. None has a line end, so a person who types a short line is not kept waiting.
 fn first_bytes(from: &mut dyn Read) -> io::Result<Vec<u8>> {
-    let (mut head, mut have) = ([0; 4], 0);
-    let marks = [GZIP, UTF_8, BIG_ENDIAN].into_iter().chain(REFUSED.map(|it| it.0));
-    while marks.clone().any(|mark| mark.len() > have && mark.starts_with(&head[..have])) {
-        match from.read(&mut head[have..]) {
-            Ok(0) => break,
-            Ok(read) => have += read,
-            Err(error) if error.kind() == ErrorKind::Interrupted => {}
-            Err(error) => return Err(error),
-        }
-    }
-    Ok(head[..have].to_vec())
+    let mut head = Vec::new();
+    BufReader::with_capacity(1, from).take(3).read_until(b'\n', &mut head)?;
+    Ok(head)
 }
 
 /// The library's errors do not name the format.
@@ -84,31 +64,34 @@ impl<R: Read> Read for Gzip<R> {
     }
 }
 
-type Unit = fn([u8; 2]) -> u16;
-
+/// Gives the text up to the first damage, and then an error. `encoding_rs_io` would put U+FFFD into a record.
 struct Utf16 {
-    from: Box<dyn Read>,
-    unit: Unit,
-    /// The beginning of a character.
-    raw: Vec<u8>,
+    from: BufReader<Box<dyn Read>>,
+    decoder: Decoder,
     text: Cursor<String>,
+    /// Why no more text follows.
+    end: Option<DecoderResult>,
 }
 
 impl Read for Utf16 {
     fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
-        let wrong = || io::Error::other("it begins as UTF-16, and goes on as something else");
-        while self.text.position() == self.text.get_ref().len() as u64 {
-            let mut chunk = [0; 16 * 1024];
-            match self.from.read(&mut chunk)? {
-                0 if self.raw.is_empty() => return Ok(0),
-                0 => return Err(wrong()),
-                read => self.raw.extend_from_slice(&chunk[..read]),
+        while self.text.fill_buf()?.is_empty() {
+            match self.end {
+                Some(DecoderResult::InputEmpty) => return Ok(0),
+                Some(_) => return Err(io::Error::new(ErrorKind::InvalidData, BROKEN_UTF_16)),
+                None => {}
             }
-            let mut units = Vec::from_iter(self.raw.as_chunks().0.iter().copied().map(self.unit));
-            // The other half of this pair is still to come.
-            units.pop_if(|last| (0xd800..0xdc00).contains(last));
-            self.raw.drain(..2 * units.len());
-            self.text = Cursor::new(String::from_utf16(&units).map_err(|_| wrong())?);
+            let raw = self.from.fill_buf()?;
+            let is_last = raw.is_empty();
+            let room = self.decoder.max_utf8_buffer_length_without_replacement(raw.len());
+            let mut text = String::with_capacity(room.expect("the buffer is small"));
+            let (result, read) =
+                self.decoder.decode_to_string_without_replacement(raw, &mut text, is_last);
+            self.from.consume(read);
+            self.text = Cursor::new(text);
+            if is_last || result != DecoderResult::InputEmpty {
+                self.end = Some(result);
+            }
         }
         self.text.read(out)
     }
@@ -132,7 +115,7 @@ mod tests {
     }
 
     fn decoded(bytes: impl Read + 'static) -> io::Result<String> {
-        io::read_to_string(Decoded::new(Box::new(bytes), Content::Text)?.bytes)
+        io::read_to_string(Decoded::new(Box::new(bytes))?.bytes)
     }
 
     fn gzip(bytes: &[u8]) -> Vec<u8> {
@@ -145,7 +128,6 @@ mod tests {
         let marked = format!("\u{feff}{TEXT}");
         let little = Vec::from_iter(marked.encode_utf16().flat_map(u16::to_le_bytes));
         let big = Vec::from_iter(marked.encode_utf16().flat_map(u16::to_be_bytes));
-        assert_eq!(decoded(Cursor::new(little[2..].to_vec())).expect("no mark"), TEXT);
         let members = [gzip(&TEXT.as_bytes()[..5]), gzip(&TEXT.as_bytes()[5..])].concat();
         for bytes in [gzip(&little), little, big, members, marked.into(), TEXT.into()] {
             assert_eq!(decoded(ByteByByte(Cursor::new(bytes))).expect("it is whole"), TEXT);
@@ -153,14 +135,36 @@ mod tests {
     }
 
     #[test]
-    fn what_is_cut_off_or_of_another_format_is_named() {
+    fn what_is_cut_off_or_damaged_is_named() {
         let packed = gzip(TEXT.as_bytes());
         let cut = packed[..packed.len() - 9].to_vec();
-        for (bytes, cause) in
-            [(cut, "gzip"), (b"\xff\xfea\0b".into(), "UTF-16"), (b"PK\x03\x04".into(), "zip")]
-        {
+        for (bytes, cause) in [
+            (cut, "gzip"),
+            (b"\xff\xfea\0b".into(), "UTF-16"),
+            (b"\xff\xfe\x3d\xd8a\0".into(), "UTF-16"),
+        ] {
             let why = decoded(Cursor::new(bytes)).expect_err(cause).to_string();
             assert!(why.contains(cause), "{why}");
         }
+    }
+
+    #[test]
+    fn bytes_without_a_mark_stay_as_they_are() {
+        for bytes in [&b"PK\x03\x04 a\n"[..], b"a\0b\0", b"K\xf6ln", b"\xff", b"\n", b""] {
+            let mut read = Vec::new();
+            let mut decoded = Decoded::new(Box::new(bytes)).expect("memory can be read");
+            decoded.bytes.read_to_end(&mut read).expect("nothing is refused");
+            assert_eq!(read, bytes);
+        }
+    }
+
+    #[test]
+    fn a_short_first_line_does_not_wait_for_the_next() {
+        let (reader, mut writer) = io::pipe().expect("a pipe");
+        writer.write_all(b"a\n").expect("it has room");
+        let mut line = String::new();
+        let decoded = Decoded::new(Box::new(reader)).expect("it is open");
+        BufReader::new(decoded.bytes).read_line(&mut line).expect("it is open");
+        assert_eq!(line, "a\n");
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::input::csv::{CR_ALONE, OPEN_QUOTE, Row};
 use kraft_output::counted;
+use kraft_text::encoding::ZERO_BYTE;
 use serde_json::value::RawValue;
 
 use super::fields::{bytes, headers};
@@ -33,7 +34,7 @@ enum Column {
 
 impl Column {
     fn named(name: &str, purpose: Purpose) -> Column {
-        match &*name.to_lowercase().replace([' ', '_', '-', '\u{a0}', '\u{feff}'], "") {
+        match &*name.to_lowercase().replace([' ', '_', '-', '\u{a0}'], "") {
             "key" => Column::Key,
             "keyhex" => Column::KeyHex,
             "value" | "payload" => Column::Value,
@@ -78,6 +79,9 @@ impl Table {
         purpose: Purpose,
         remarks: &Remarks,
     ) -> Result<Option<FileRecord>, (usize, String)> {
+        if self.columns.is_empty() && text.contains(&0) {
+            return Err((line, ZERO_BYTE.to_owned()));
+        }
         let text = record::utf8(text).map_err(|why| (line, why))?;
         if self.columns.is_empty() {
             return self.begin(text, purpose, remarks).map(|()| None).map_err(|why| (line, why));

@@ -1,5 +1,7 @@
 //! A JSON object as a record: kraft's own form, or by way of `dumps` that of another tool.
 
+use kraft_text::encoding::ZERO_BYTE;
+
 use super::dumps::{self, Tool};
 use super::fields::{Fields, bytes, headers, optional};
 use super::record::{self, FileRecord, Header, Purpose, from_hex};
@@ -26,6 +28,9 @@ pub(super) fn record(
                 .ok_or(why);
         }
     };
+    if text.contains('\0') {
+        return Err(ZERO_BYTE.to_owned());
+    }
     let mut fields = Fields::of_record(text, line)?;
     if fields.has("schema") && fields.has("payload") && fields.names().count() == 2 {
         remarks.say("each object with \"schema\" and \"payload\" is taken whole, as a value of Kafka Connect");

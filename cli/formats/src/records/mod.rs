@@ -18,7 +18,7 @@ mod text;
 
 use std::path::Path;
 
-use crate::input::{Content, RECORD_LIMIT};
+use crate::input::RECORD_LIMIT;
 use kraft_output::{Context, Failure};
 
 use self::csv::Table;
@@ -71,11 +71,8 @@ impl RecordReader {
         failed: String,
     ) -> Result<RecordReader, Failure> {
         let name = path.map_or("standard input".to_owned(), |it| format!("'{}'", it.display()));
-        let content = match &syntax {
-            Syntax::Lines(form) | Syntax::WholeFile(form) => (!form.raw).then_some(Content::Bytes),
-            _ => Some(Content::Text),
-        };
-        let chunks = chunks(path, content).doing(|| format!("cannot read {name}"))?;
+        let is_raw = matches!(&syntax, Syntax::Lines(form) | Syntax::WholeFile(form) if form.raw);
+        let chunks = chunks(path, is_raw).doing(|| format!("cannot read {name}"))?;
         let (pieces, table) = Default::default();
         Ok(RecordReader {
             chunks,

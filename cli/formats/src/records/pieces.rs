@@ -1,5 +1,7 @@
 //! Cuts the input into lines or JSON objects, however it arrives.
 
+use kraft_text::encoding::ZERO_BYTE;
+
 /// Files that were joined have one before each part.
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
@@ -142,6 +144,7 @@ impl Pieces {
                 ref rest if BYTE_ORDER_MARK.starts_with(rest) && !self.has_ended => {
                     return Ok(false);
                 }
+                ref rest if rest.contains(&0) => return Err(ZERO_BYTE),
                 _ => return Err("it is no JSON object"),
             }
             self.at += 1;

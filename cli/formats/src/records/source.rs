@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::path::Path;
 
-use crate::input::{Content, Decoded};
+use crate::input::Decoded;
 use tokio::sync::mpsc;
 
 /// The size of the input that is read before it is needed.
@@ -20,8 +20,8 @@ pub(super) enum Chunk {
 
 pub(super) type Chunks = mpsc::Receiver<Chunk>;
 
-/// Without `content` the bytes stay as they are.
-pub(super) fn chunks(file: Option<&Path>, content: Option<Content>) -> io::Result<Chunks> {
+/// With `is_raw` the bytes stay as they are.
+pub(super) fn chunks(file: Option<&Path>, is_raw: bool) -> io::Result<Chunks> {
     let input: Box<dyn Read + Send> = match file {
         Some(file) => Box::new(File::open(file)?),
         None => Box::new(io::stdin()),
@@ -29,7 +29,7 @@ pub(super) fn chunks(file: Option<&Path>, content: Option<Content>) -> io::Resul
     let (sender, receiver) = mpsc::channel(CHUNKS);
     std::thread::spawn(move || {
         let send = |chunk| sender.blocking_send(chunk).is_ok();
-        if let Err(error) = read_all(input, content, &send) {
+        if let Err(error) = read_all(input, is_raw, &send) {
             send(Chunk::Failed(error));
         }
     });
@@ -38,11 +38,11 @@ pub(super) fn chunks(file: Option<&Path>, content: Option<Content>) -> io::Resul
 
 fn read_all(
     mut input: Box<dyn Read>,
-    content: Option<Content>,
+    is_raw: bool,
     send: &dyn Fn(Chunk) -> bool,
 ) -> io::Result<()> {
-    if let Some(content) = content {
-        let Decoded { bytes, layers } = Decoded::new(input, content)?;
+    if !is_raw {
+        let Decoded { bytes, layers } = Decoded::new(input)?;
         input = bytes;
         if !layers.is_empty() {
             send(Chunk::Layers(layers));

@@ -79,7 +79,10 @@ fn kcat_has_bytes_in_its_strings_and_rpk_leaves_out_a_tombstones_value() {
 
 #[test]
 fn what_is_no_record_is_refused_with_its_line_and_cause() {
-    let cases: [(&str, &[u8], usize, &str); 20] = [
+    let cases: [(&str, &[u8], usize, &str); 23] = [
+("t.csv", b"v\0a\0l\0u\0e\0\n\0", 1, "a zero byte"),
+("t.json", b"{\0}\0", 1, "a zero byte"),
+("t.json", b"\0{\0}", 1, "a zero byte"),
         ("t.json", br#"{"records":[{"value":1}]}"#, 1, "jq '.records[]'"),
         ("t.json", br#"{"partitionID":0,"offset":0,"value":{"payload":null,"encoding":"json","size":70000}}"#, 1, "cut it short"),
         ("t.json", br#"{"partition":0,"offset":0,"timestamp":1,"value":"a","exceededFields":["value"]}"#, 1, "cut it short"),

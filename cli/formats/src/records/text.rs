@@ -64,9 +64,9 @@ impl LineForm {
                 [.., b'\r'] if text[..text.len() - 1].contains(&b'\r') => {
                     remarks.warn(&format!("it is one record: {CR_ALONE}"))
                 }
-                [1..0x80, 0, 1..0x80, 0, ..] => remarks.warn(
-                    "it looks like UTF-16, but has no byte order mark, and is taken as bytes",
-                ),
+_ if text.contains(&0) => remarks.warn(
+"line 1 has a zero byte, and is taken as it is; if this is text, unpack the file, or save it in UTF-8",
+),
                 _ => {}
             }
         }

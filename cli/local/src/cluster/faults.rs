@@ -9,6 +9,7 @@ use kraft_base::tap::{Event, append_to};
 use kraft_client::ClientOptions;
 use kraft_model::collect::CollectByInsert;
 use kraft_output::{Context, Failure};
+use kraft_text::HostPort;
 
 use super::create::lock_directory;
 use super::layout::Cluster;
@@ -104,7 +105,7 @@ pub(crate) fn avoid_cuts(
     mut options: ClientOptions,
 ) -> ClientOptions {
     options.bootstrap.sort_by_key(|address| {
-        let port = address.rsplit_once(':').and_then(|(_, port)| port.parse().ok());
+        let port = address.parse().ok().map(|address: HostPort| address.port);
         let broker =
             cluster.brokers().find(|it| it.broker_port == port || it.login_port == port)?;
         let cuts = cluster.nodes.iter().filter(|other| orders.cuts(broker.id, other.id)).count();

@@ -1,10 +1,8 @@
 //! The new node's side: reads the token, and gets a certificate for a key that is made here.
 
-use std::fs::File;
-use std::io::{self, Read};
 
 use kraft_config::NodeConfig;
-use kraft_formats::input::{Content, Decoded, FileLimit};
+use kraft_formats::input::{FileLimit, read_text};
 use kraft_output::Failure;
 use kraft_peer::issuing::{self, Token};
 use kraft_tls::verified;
@@ -23,17 +21,11 @@ pub fn read_token(source: Option<&str>) -> Result<Token, Failure> {
     };
     let text = match source {
         None => Ok(std::env::var(VARIABLE).map_err(|_| failed(format!("{VARIABLE} is not set")))?),
-        Some("-") => read(io::stdin()),
         Some(text) if Token::parse(text).is_some() => Ok(text.to_owned()),
-        Some(path) => File::open(path).and_then(read),
+        Some(path) => read_text(path.as_ref(), FileLimit::SETTINGS),
     };
     let text = text.map_err(|error| failed(format!("--join has no token and no file: {error}")))?;
     Token::parse(&text).ok_or_else(|| failed("the text is no token, or a part of one".to_owned()))
-}
-
-fn read(source: impl Read + 'static) -> io::Result<String> {
-    let mut decoded = Decoded::new(Box::new(source), Content::Text)?;
-    Ok(String::from_utf8_lossy(&FileLimit::SETTINGS.read_from(&mut decoded.bytes)?).into_owned())
 }
 
 /// Writes the files of `peer.tls.*`.

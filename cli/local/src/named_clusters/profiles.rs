@@ -15,6 +15,7 @@ use kraft_admin::access::{properties, resolved_value};
 use kraft_admin::protection::{self, Level};
 use kraft_model::collect::CollectByInsert;
 use kraft_output::{Context, Failure, notice, visible};
+use kraft_text::HostPort;
 
 use crate::quoting::quoted;
 
@@ -81,8 +82,8 @@ pub(crate) fn comparable(address: &str) -> String {
     let address = address.split_once("://").map_or(address, |(_, rest)| rest);
     let address =
         address.rsplit('@').next().unwrap_or_default().trim().trim_end_matches('/').to_lowercase();
-    match address.split_once(':') {
-        Some(("" | "localhost", port)) => format!("127.0.0.1:{port}"),
+    match HostPort::split(&address) {
+        ("" | "localhost", Some(port)) => format!("127.0.0.1:{port}"),
         _ => address,
     }
 }

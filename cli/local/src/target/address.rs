@@ -1,6 +1,7 @@
 //! Reads the addresses of brokers as people write them.
 
 use kraft_output::Failure;
+use kraft_text::HostPort;
 
 /// `host:port,host:port`, which `place` has.
 pub fn addresses(text: &str, place: &str) -> Result<Vec<String>, Failure> {
@@ -13,8 +14,10 @@ pub fn addresses(text: &str, place: &str) -> Result<Vec<String>, Failure> {
 pub fn broker_address(text: &str) -> Result<String, String> {
     check_letters(text)?;
     let address = text.split_once("://").map_or(text, |(_, address)| address).trim();
-    match address.rsplit_once(':') {
-        Some(("", port)) => host_and_port(&format!("localhost:{port}")),
+    match address.parse() {
+        Ok(HostPort { host, port }) if host.is_empty() => {
+            host_and_port(&format!("localhost:{port}"))
+        }
         _ => host_and_port(address),
     }
 }
@@ -23,14 +26,11 @@ pub fn broker_address(text: &str) -> Result<String, String> {
 pub fn host_and_port(text: &str) -> Result<String, String> {
     let text = text.trim();
     check_letters(text)?;
-    match text.rsplit_once(':') {
-        Some((host, port))
-            if !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port > 0) =>
-        {
-            Ok(text.to_owned())
-        }
-        _ => Err(format!("'{text}' is not HOST:PORT")),
+    let address = text.parse::<HostPort>().map_err(|why| why.to_string())?;
+    if address.host.is_empty() || address.port == 0 {
+        return Err(format!("'{text}' is not HOST:PORT"));
     }
+    Ok(text.to_owned())
 }
 
 /// No host has these letters, and the text around them is not repeated, because it may be a secret.

@@ -17,6 +17,7 @@ use kraft_client::{Client, ClientOptions};
 use kraft_local::target::broker_address;
 use kraft_output::{Context, Failure, line, notice, visible};
 use kraft_platform::{FileLimit, Socket};
+use kraft_text::HostPort;
 use serde_json::{Value, json};
 use tokio::task::{LocalSet, spawn_local};
 use tokio::time::{Instant, sleep};
@@ -138,18 +139,15 @@ fn listeners(settings: &Properties) -> Result<Vec<Listener>, Failure> {
     let mut all: Vec<Listener> = Vec::new();
     for url in settings.get("listeners").unwrap_or("http://0.0.0.0:8081").split_terminator(',') {
         let failure = || Failure::usage(format!("cannot listen at '{url}'"));
-        let parts =
-            url.trim().trim_end_matches('/').split_once("://").and_then(|(scheme, address)| {
-                let (host, port) = address.rsplit_once(':')?;
-                Some((scheme, host.trim_matches(['[', ']']), port.parse().ok()?))
-            });
-        let Some((scheme @ ("http" | "https"), host, port)) = parts else {
+        let parts = url.trim().trim_end_matches('/').split_once("://");
+        let parts = parts.map(|(scheme, address)| (scheme, address.parse()));
+        let Some((scheme @ ("http" | "https"), Ok(HostPort { host, port }))) = parts else {
             return Err(failure().because("expected http://HOST:PORT or https://HOST:PORT"));
         };
         let tls = (scheme == "https").then(|| encryption(settings)).transpose();
         let tls = tls.map_err(|why| failure().because(why))?.map(Arc::new);
         all.push(Listener {
-            host: if host.is_empty() { "0.0.0.0" } else { host }.to_owned(),
+            host: if host.is_empty() { "0.0.0.0".to_owned() } else { host },
             port,
             tls,
         });

@@ -4,6 +4,7 @@ use std::fmt;
 
 use kraft_formats::input::FileLimit;
 use kraft_output::{Context, Failure};
+use kraft_text::HostPort;
 use serde_json::{Value, json};
 
 use super::yaml::{at, flag, list, text, wrong};
@@ -67,9 +68,9 @@ impl Kind {
         let entry = |text: &str| {
             let (text, login) = text.split_once('|').unwrap_or((text, ""));
             let (name, text) = text.split_once("://").unwrap_or(("", text));
-            let (host, port) =
-                text.rsplit_once(':').filter(|_| !text.ends_with(']')).unwrap_or((text, ""));
-            json!({"name": name, "address": host.trim_matches(['[', ']']), "port": port, "authentication_method": login})
+            let (host, port) = HostPort::split(text);
+            let port = port.unwrap_or_default();
+            json!({"name": name, "address": host, "port": port, "authentication_method": login})
         };
         let each = addresses.split(',').map(|text| text.trim().trim_matches(['"', '\'']));
         each.filter(|text| !text.is_empty()).map(entry).collect()
@@ -165,7 +166,6 @@ impl Address {
 
 impl fmt::Display for Address {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Address { host, port, .. } = self;
-        if host.contains(':') { write!(f, "[{host}]:{port}") } else { write!(f, "{host}:{port}") }
+        HostPort::new(&self.host, self.port).fmt(f)
     }
 }

@@ -4,6 +4,7 @@ use std::io::{self, ErrorKind};
 
 use kraft_base::limits::{HANDSHAKE_TIME, ISSUER_RESPONSE};
 use kraft_platform::Connection;
+use kraft_text::HostPort;
 use kraft_tls::{Client, Key, Settings, facts, verified};
 use tokio::time::timeout;
 
@@ -81,5 +82,5 @@ pub(crate) fn untrusted(address: &Endpoint, why: String) -> IssuingError {
 }
 
 fn shown((host, port): &Endpoint) -> String {
-    if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
+    HostPort::new(host, *port).to_string()
 }

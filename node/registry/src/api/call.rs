@@ -7,13 +7,10 @@ use serde_json::Value as Json;
 
 use super::endpoint::{Endpoint, context_named};
 use super::error::Error;
-use super::route::Route;
 
 /// A request without its body.
 pub struct Call {
-    /// This is the endpoint as code outside the API sees it.
-    pub route: Route,
-    pub(super) endpoint: Endpoint,
+    pub endpoint: Endpoint,
     /// Any path may begin with `/contexts/NAME`, which puts its subjects into that context.
     pub(super) context: Option<String>,
     query: Vec<Parameter>,
@@ -37,8 +34,7 @@ impl Call {
             whole => (None, whole),
         };
         let endpoint = Endpoint::of(method, path, context.as_deref().unwrap_or(DEFAULT_CONTEXT))?;
-        let route = Route::of(endpoint.clone());
-        Ok(Call { route, endpoint, context, query: parse_query(query) })
+        Ok(Call { endpoint, context, query: parse_query(query) })
     }
 
     /// Whether its response may need a parsed schema, and so a worker.
@@ -90,12 +86,6 @@ impl Call {
 }
 
 fn parse_query(query: &str) -> Vec<Parameter> {
-    let mut parameters = Vec::new();
-    for pair in query.split('&') {
-        if let Some((name, value)) = pair.split_once('=') {
-            let value = decode(&value.replace('+', " "));
-            parameters.push(Parameter { name: name.to_owned(), value });
-        }
-    }
-    parameters
+    let pairs = form_urlencoded::parse(query.as_bytes()).into_owned();
+    pairs.map(|(name, value)| Parameter { name, value }).collect()
 }

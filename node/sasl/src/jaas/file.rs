@@ -6,6 +6,8 @@
 //! };
 //! ```
 
+use kraft_text::encoding::{NotUtf8, decode};
+
 use super::tokens::{Grammar, Token, Tokens};
 use super::{Jaas, JavaOptions};
 use crate::file_url::file_path;
@@ -29,7 +31,7 @@ impl JaasFile {
     /// # Errors
     /// The line and the problem. They contain no part of the file, which has passwords.
     pub fn parse(bytes: &[u8], java: &JavaOptions) -> Result<JaasFile, String> {
-        let text = String::from_utf8_lossy(bytes);
+        let text = decode(bytes, NotUtf8::Mark).map_err(|error| error.to_string())?;
         let mut tokens = Tokens::new(&text, Grammar::File);
         let mut sections = Vec::new();
         while let Some(first) = tokens.next() {
@@ -41,11 +43,8 @@ impl JaasFile {
                 true => Err("an earlier section has the same name"),
                 false => modules(&mut tokens, java),
             };
-            let modules = modules.map_err(|problem| match bytes {
-                [0xef, 0xbb, 0xbf, ..] | [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => MARK.to_owned(),
-                _ => {
-                    format!("line {}: {}; {FORM}", tokens.line(), tokens.cause().unwrap_or(problem))
-                }
+            let modules = modules.map_err(|problem| {
+                format!("line {}: {}; {FORM}", tokens.line(), tokens.cause().unwrap_or(problem))
             })?;
             sections.push((name, modules));
         }
@@ -63,17 +62,13 @@ impl JaasFile {
     /// # Errors
     /// If there is none.
     pub fn first_of(&self, names: &[&str]) -> Result<&[Jaas], String> {
-        let has_mark = matches!(&self.0[..], [(Some(name), _), ..] if name.starts_with('\u{feff}'));
-        names.iter().find_map(|name| self.section(name)).ok_or_else(|| match has_mark {
-            true => MARK.to_owned(),
-            false => format!("there is no section {} with a class; {FORM}", names.join(" or ")),
+        names.iter().find_map(|name| self.section(name)).ok_or_else(|| {
+            format!("there is no section {} with a class; {FORM}", names.join(" or "))
         })
     }
 }
 
 const FORM: &str = "expected SECTION { CLASS required NAME=\"VALUE\" ... ; };";
-const MARK: &str =
-    "it begins with a byte order mark, which Java takes for a letter; save it in UTF-8 without one";
 
 /// What follows the name of a section.
 fn modules(tokens: &mut Tokens<'_>, java: &JavaOptions) -> Result<Vec<Jaas>, &'static str> {

@@ -12,6 +12,7 @@ mod options;
 mod tokens;
 
 use kraft_model::Secret;
+use kraft_text::encoding;
 
 pub use file::JaasFile;
 pub use options::JavaOptions;
@@ -94,6 +95,9 @@ impl Jaas {
             }
             let value = expand(tokens.next().and_then(Token::text).ok_or(NO_VALUE)?)?;
             if let Some(name) = name {
+                if tokens.grammar == Grammar::File {
+                    encoding::check(&name).and(encoding::check(&value))?;
+                }
                 jaas.set(name, value);
             }
         }

@@ -1,7 +1,7 @@
 //! Converts the values of Avro's logical types to and from what people write: decimals are numbers,
 //! and dates, times and UUIDs are strings.
 
-use kraft_text::date::{DAY_MS, days_until, iso};
+use kraft_text::date::{DAY_MS, iso, parse_date, parse_time_ns, parse_timestamp_ns};
 
 use super::decimal;
 use super::types::{Definition, Primitive, Type};
@@ -101,8 +101,8 @@ impl Logical {
     pub(super) fn to_number(self, text: &str) -> Option<i64> {
         match self {
             Logical::Date => parse_date(text),
-            Logical::Time { digits } => parse_time(text, digits),
-            Logical::Timestamp { digits, .. } => parse_timestamp(text, digits),
+            Logical::Time { digits } => in_units(parse_time_ns(text)?, digits),
+            Logical::Timestamp { digits, .. } => in_units(parse_timestamp_ns(text)?, digits),
             Logical::Decimal { .. } | Logical::Uuid => None,
         }
     }
@@ -159,47 +159,13 @@ fn date_and_time(timestamp: i64, digits: usize) -> Option<String> {
     Some(format!("{}.{fraction:0digits$}", text.strip_suffix(".000Z")?))
 }
 
-/// Reads `2026-12-24` as days since 1970.
-fn parse_date(text: &str) -> Option<i64> {
-    let (year, rest) = text.split_once('-')?;
-    let (month, day) = rest.split_once('-')?;
-    let number = |digits: &str| digits.parse::<u16>().ok().map(i64::from);
-    days_until(number(year)?, number(month)?, number(day)?)
-}
-
-/// Reads `01:55` or `01:55:02.5`. A fraction with more than `digits` digits is refused, not rounded.
-fn parse_time(text: &str, digits: usize) -> Option<i64> {
-    let (clock, fraction) = text.split_once('.').unwrap_or((text, ""));
-    let (hours, rest) = clock.split_once(':')?;
-    let (minutes, seconds) = rest.split_once(':').unwrap_or((rest, "0"));
-    let minute_of_day = parse_below(hours, 24)? * 60 + parse_below(minutes, 60)?;
-    let second_of_day = minute_of_day * 60 + parse_below(seconds, 60)?;
-    let fraction = fraction.trim_end_matches('0');
-    if fraction.len() > digits {
+/// A fraction with more than `digits` digits is refused, not rounded.
+fn in_units(nanoseconds: i128, digits: usize) -> Option<i64> {
+    let unit_ns = i128::from(1_000_000_000 / units_per_second(digits));
+    if nanoseconds % unit_ns != 0 {
         return None;
     }
-    let units: u32 = format!("{fraction:0<digits$}").parse().ok()?;
-    Some(second_of_day * units_per_second(digits) + i64::from(units))
-}
-
-fn parse_below(text: &str, limit: u8) -> Option<i64> {
-    let number: u8 = text.parse().ok()?;
-    if number < limit { Some(number.into()) } else { None }
-}
-
-/// Reads `2026-12-24T01:55:02+01:00`. The time defaults to midnight, and the zone to UTC.
-fn parse_timestamp(text: &str, digits: usize) -> Option<i64> {
-    let (date, rest) = text.split_once(['T', ' ']).unwrap_or((text, "00:00"));
-    let (clock, zone) = rest.split_at(rest.find(['Z', '+', '-']).unwrap_or(rest.len()));
-    let ahead_of_utc = match zone.split_at_checked(1) {
-        None | Some(("Z", "")) => 0,
-        Some(("-", offset)) => -parse_time(offset, digits)?,
-        Some((_, offset)) => parse_time(offset, digits)?,
-    };
-    // In nanoseconds, midnight may be out of range while the timestamp is not.
-    let midnight = i128::from(parse_date(date)? * DAY_S) * i128::from(units_per_second(digits));
-    let since_midnight = parse_time(clock, digits)? - ahead_of_utc;
-    (midnight + i128::from(since_midnight)).try_into().ok()
+    (nanoseconds / unit_ns).try_into().ok()
 }
 
 #[cfg(test)]

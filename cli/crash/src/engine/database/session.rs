@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use kraft_output::{Failure, duration};
 use kraft_platform::Connection;
+use kraft_text::HostPort;
 use kraft_tls::Settings;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio_postgres::config::SslMode;
@@ -89,8 +90,7 @@ impl Session {
 
 async fn dial(login: &Login) -> io::Result<Connection> {
     let Login { host, port, encryption, .. } = login;
-    let address =
-        if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") };
+    let address = HostPort::new(host, *port).to_string();
     let mut stream = kraft_platform::connect_to(&address).await?;
     let settings = match encryption {
         Encryption::Never => return Ok(stream),

@@ -91,9 +91,7 @@ impl Stub {
 }
 
 fn parameters_in(query: &str) -> Vec<(String, String)> {
-    let decoded = |text: &str| percent::decode(&text.replace('+', " "));
-    let pairs = query.split('&').filter_map(|pair| pair.split_once('='));
-    pairs.map(|(name, value)| (decoded(name), decoded(value))).collect()
+    form_urlencoded::parse(query.as_bytes()).into_owned().collect()
 }
 
 /// Splits a batch, whose size depends on timing: an array of JSON, or a value in each line.

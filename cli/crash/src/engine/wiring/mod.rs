@@ -18,6 +18,7 @@ use kraft_local::cluster::REGISTRY_VARIABLES;
 use kraft_local::target::BOOTSTRAP_VARIABLES;
 use kraft_model::collect::CollectByInsert;
 use kraft_output::{Context, Failure};
+use kraft_text::HostPort;
 
 use super::address::{Address, loopback_for};
 use super::database::{DatabaseVariables, renamed};
@@ -254,10 +255,10 @@ impl Setting<'_> {
             }
         }
         let broker = self.brokers.first().map_or("", String::as_str);
-        let (host, port) = broker.rsplit_once(':').unwrap_or_default();
+        let (host, port) = HostPort::split(broker);
         variables.set("KRAFT_BROKER", broker);
         variables.set("KRAFT_BROKER_HOST", host);
-        variables.set("KRAFT_BROKER_PORT", port);
+        variables.set("KRAFT_BROKER_PORT", port.unwrap_or_default());
         variables.set("KRAFT_DIR", self.dir.display());
         variables.set("KRAFT_SCRATCH", scratch_in(self.dir).display());
         variables.set("KRAFT_COPY", self.copy_number);

@@ -29,12 +29,7 @@ impl Template {
             )));
         }
         let failed = || format!("cannot use the template '{source}'");
-        let bytes = FileLimit::SETTINGS.read(source).doing(failed)?;
-        let Some(text) = String::from_utf8(bytes).ok().filter(|text| !text.contains('\0')) else {
-            return Err(Failure::new(failed())
-                .because("it is not text in UTF-8")
-                .next("save it as UTF-8"));
-        };
+        let text = FileLimit::SETTINGS.read_to_string(source).doing(failed)?;
         let target = target.map(std::path::absolute).transpose().doing(failed)?;
         if let Some(target) = &target {
             if target.symlink_metadata().is_ok() {

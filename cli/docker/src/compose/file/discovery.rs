@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use kraft_formats::input::{FileLimit, read_text};
+use kraft_formats::input::{FileLimit, read_text_with};
 use kraft_output::{Context, Failure, notice};
+use kraft_text::encoding::NotUtf8;
 
 use super::allowance::{Allowance, BYTES_OF_LINE, BYTES_OF_OPENING};
 use super::values::resolve;
@@ -129,12 +130,16 @@ pub(super) fn read_env_file(
     variables: &Variables,
     values: &mut Values,
 ) -> Result<(), Failure> {
-    let text = read(file, &variables.allowance)?;
+    let text = read(file, NotUtf8::Mark, &variables.allowance)?;
     variables.read_assignments(&text, values).map_err(|mistake| unusable(file, &mistake))
 }
 
-pub(super) fn read(file: &Path, allowance: &Allowance) -> Result<String, Failure> {
-    let text = read_text(file, FileLimit::SETTINGS);
+pub(super) fn read(
+    file: &Path,
+    not_utf8: NotUtf8,
+    allowance: &Allowance,
+) -> Result<String, Failure> {
+    let text = read_text_with(file, FileLimit::SETTINGS, not_utf8);
     // A file that is refused may have been read up to the limit.
     let bytes = match &text {
         Ok(text) => (text.len() + text.lines().count() * BYTES_OF_LINE) as u64,

@@ -2,10 +2,12 @@
 
 use std::path::Path;
 
+use kraft_formats::yaml::Mistake;
 use kraft_output::Failure;
+use kraft_text::encoding::{self, NotUtf8};
 
 use super::allowance::too_large;
-use super::discovery::{read, read_env_file};
+use super::discovery::{read, read_env_file, unusable};
 use super::service::Service;
 use super::variables::{Values, Variables};
 
@@ -62,8 +64,13 @@ pub(super) fn add_env_files(
 }
 
 fn read_raw(file: &Path, variables: &Variables, values: &mut Values) -> Result<(), Failure> {
-    let text = read(file, &variables.allowance)?;
-    for line in text.lines().map(str::trim_start).filter(|line| !line.starts_with('#')) {
+    let text = read(file, NotUtf8::Mark, &variables.allowance)?;
+    for (line, number) in text.lines().map(str::trim_start).zip(1..) {
+        if line.starts_with('#') {
+            continue;
+        }
+        encoding::check(line)
+            .map_err(|why| unusable(file, &Mistake { line: number, why: why.to_owned() }))?;
         values
             .extend(line.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned())));
     }

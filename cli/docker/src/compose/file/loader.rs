@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use kraft_formats::yaml::{self, Entry, Mistake, Node};
 use kraft_output::Failure;
+use kraft_text::encoding::NotUtf8;
 
 use super::allowance::{Allowance, too_large};
 use super::discovery::{Found, Sources, read, unusable};
@@ -67,7 +68,7 @@ impl Document {
     ) -> Result<Vec<Document>, Failure> {
         let mut documents = Vec::new();
         for file in files {
-            let roots = yaml::parse(&read(file, allowance)?);
+            let roots = yaml::parse(&read(file, NotUtf8::Refuse, allowance)?);
             for root in roots.map_err(|mistake| unusable(file, &mistake))? {
                 allowance.spend(root.bytes(), "this file").map_err(|why| unusable(file, &why))?;
                 documents.push(Document { file: file.clone(), root });

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use kraft_formats::yaml::{Content, Entry, Mistake, Node};
+use kraft_text::parse_duration;
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -15,7 +16,6 @@ use super::values::{
     self, Mount, Port, add_new, field, flag, is_map, named, number, one_or_list, optional_text,
     put_mounts, resolve, text, text_of, text_or_field, texts, words,
 };
-use crate::go::parse_duration;
 
 #[derive(Clone, Default, Serialize)]
 pub(crate) struct Service {

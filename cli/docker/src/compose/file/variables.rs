@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use kraft_formats::yaml::{Content, Mistake, Node};
+use kraft_text::encoding;
 
 use super::allowance::Allowance;
 
@@ -148,6 +149,7 @@ impl Variables {
         }
         let written_name = line.split(['=', ':']).next().unwrap_or_default();
         let name = written_name.strip_prefix("export ").unwrap_or(written_name).trim();
+        encoding::check(name)?;
         if !name.chars().all(|letter| letter.is_alphanumeric() || "_.-[]".contains(letter)) {
             // The line may have a secret, so it is not shown.
             return Err("expected NAME=value".to_owned());
@@ -166,6 +168,7 @@ impl Variables {
                 (line.split(" #").next().unwrap_or_default().trim_end().to_owned(), next_lines)
             }
         };
+        encoding::check(&value)?;
         let is_literal = written.starts_with('\'') || !value.contains('$');
         let value = if is_literal { value } else { self.substitute(&value, values, 0)? };
         values.insert(name.to_owned(), value);
@@ -211,4 +214,27 @@ fn closing_brace(text: &str) -> Option<usize> {
         open += i32::from(letter == '{') - i32::from(letter == '}');
         open == 0
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use kraft_text::encoding::{NOT_UTF_8, NotUtf8, decode};
+
+    use super::*;
+
+    fn read(bytes: &[u8]) -> Result<Values, (usize, String)> {
+        let text = decode(bytes, NotUtf8::Mark).expect("it has no zero byte");
+        let mut values = Values::new();
+        let result = Variables::default().read_assignments(&text, &mut values);
+        result.map(|()| values).map_err(|mistake| (mistake.line, mistake.why))
+    }
+
+    #[test]
+    fn only_a_comment_may_be_in_another_encoding() {
+        let values = read(b"# ge\xe4ndert\nA=1 # gr\xf6\xdfer\nB='2' # \xe4\n");
+        assert_eq!(values, Ok(Values::from([("A".into(), "1".into()), ("B".into(), "2".into())])));
+        for wrong in [&b"A=1\nB=K\xf6ln"[..], b"A=1\nB=\"\n# \xe4\"", b"A=1\nGR\xd6SSE=2"] {
+            assert_eq!(read(wrong), Err((2, NOT_UTF_8.to_owned())));
+        }
+    }
 }

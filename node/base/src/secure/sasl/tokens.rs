@@ -47,9 +47,10 @@ impl Tokens {
     /// If it has no keys. The earlier ones then remain.
     pub fn load(&self) -> Result<bool, KeysError> {
         let Check::Signed { file, keys, .. } = &self.0 else { return Ok(false) };
-        let json =
-            kraft_platform::FileLimit::SETTINGS.read(file).map_err(|error| error.to_string());
-        let new = json.and_then(|json| KeySet::parse(&json));
+        let json = kraft_platform::FileLimit::SETTINGS
+            .read_to_string(file)
+            .map_err(|error| error.to_string());
+        let new = json.and_then(|json| KeySet::parse(json.as_bytes()));
         let new = new.map_err(|why| KeysError { file: file.clone(), why })?;
         let mut keys = keys.write().unwrap_or_else(PoisonError::into_inner);
         Ok(std::mem::replace(&mut *keys, new) != *keys)
