@@ -214,15 +214,18 @@ impl<B> Repair<B> {
     }
 }
 
-/// The questions that brokers ask each other about transactions, share groups and schemas.
+/// The questions that brokers ask each other about transactions, share groups and schemas. A frame has
+/// the name of the variant.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum BrokerQuestion {
     /// For the coordinator of this partition of `__transaction_state`.
+    #[serde(rename = "Coordinator")]
     Transaction {
         partition: TopicPartition,
         request: transaction::Request,
     },
     /// Markers for partitions that the receiver leads.
+    #[serde(rename = "Write")]
     WriteMarkers(Vec<MarkerOrder>),
     Share {
         group: String,
@@ -244,8 +247,10 @@ pub enum ShareQuestion {
 /// In the order of the question.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum BrokerAnswer {
+    #[serde(rename = "Coordinator")]
     Transaction(Result<transaction::Response, ErrorCode>),
     /// For each order.
+    #[serde(rename = "Written")]
     MarkersWritten(Vec<Result<(), ErrorCode>>),
     Loaded(Result<Store, ErrorCode>),
     Stored(Result<(), ErrorCode>),
