@@ -41,7 +41,7 @@ const ABSENT: [(&str, &str); 1] =
     [("replica::event::Effect::Violation", "only the shell creates it")];
 
 /// Small models that together have all other variants.
-const MODELS: [&str; 36] = [
+const MODELS: [&str; 37] = [
     "mirror",
     "balancer-disks",
     "quorum-described",
@@ -58,6 +58,7 @@ const MODELS: [&str; 36] = [
     "metadata-brokers",
     "metadata-features",
     "metadata-leaders",
+    "levels",
     "metadata-links",
     "metadata-records",
     "metadata-topics",

@@ -3,9 +3,9 @@
 //!
 //! The input is first checked without recursion and without allocation: nesting, the number of
 //! items and every declared length are limited, and encodings that kraft never writes (tags,
-//! floats, indefinite lengths, bytes after the end) are rejected. Structs and enums are encoded by
-//! the position of their fields and variants, so reordering those changes the format. The golden
-//! files detect this.
+//! floats, indefinite lengths, bytes after the end) are rejected. Fields and most variants are
+//! encoded by their position, but a variant with one unnamed field by its name. So reordering or
+//! renaming changes the format. The golden files detect this.
 
 mod items;
 

@@ -214,12 +214,10 @@ impl<B> Repair<B> {
     }
 }
 
-/// The questions that brokers ask each other about transactions, share groups and schemas. A frame has
-/// the name of the variant.
+/// The questions that brokers ask each other about transactions, share groups and schemas.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum BrokerQuestion {
     /// For the coordinator of this partition of `__transaction_state`.
-    #[serde(rename = "Coordinator")]
     Transaction {
         partition: TopicPartition,
         request: transaction::Request,
