@@ -40,7 +40,7 @@ pub struct CleanerModel {
     pub elects: bool,
     /// Whether the first replica has a release without C13.
     pub has_older_leader: bool,
-    /// Whether the last replica can become an older copy, and the format level has purge points.
+    /// Whether the last replica can become an older copy. Only these models note purge points.
     pub has_backups: bool,
 }
 

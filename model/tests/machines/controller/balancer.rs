@@ -1,4 +1,4 @@
-//! What the small models of the balancer do not have: its limit, its format level, and wrong input (P9 to P13).
+//! What the small models of the balancer do not have: its limit, and wrong input (P9 to P13).
 
 use kraft_model::limits::MAX_AUTO_MOVES;
 use kraft_model::metadata::{

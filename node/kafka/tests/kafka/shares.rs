@@ -21,7 +21,6 @@ pub fn first_fetch(member: &str) -> ShareFetchRequest {
 fn a_member_above_its_quota_acquires_nothing() {
     run(async {
         let (backend, ..) = one_topic();
-        backend.allow_share_groups();
         backend.set_quota(("client-id", Some("test")), QuotaKind::Fetch, 1.0);
         for (member, ranges) in [("a", 1), ("b", 0)] {
             let response = Client::connect(&backend).call(&first_fetch(member), 2).await;
@@ -35,7 +34,6 @@ fn a_member_above_its_quota_acquires_nothing() {
 fn a_closed_connection_makes_room_for_another_share_session() {
     run(async {
         let backend = FakeBackend::with_settings(&[("group.share.max.share.sessions", "1")]);
-        backend.allow_share_groups();
         let (mut first, mut second) = (Client::connect(&backend), Client::connect(&backend));
         assert_eq!(first.call(&first_fetch("a"), 2).await.error_code, 0);
         assert_eq!(

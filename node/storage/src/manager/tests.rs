@@ -62,8 +62,8 @@ fn running(home: &Path) -> LogManager {
     disks
 }
 
-/// A process that has registered, at a format level with repairs.
-fn with_repairs(home: &Path, was_clean: bool) -> (LogManager, Opened) {
+/// A process that has registered, and what it has found.
+fn registered(home: &Path, was_clean: bool) -> (LogManager, Opened) {
     if !home.join(Checkpoint::LogStart.file_name()).exists() {
         write_empty_checkpoints(home).expect("the directory is formatted");
     }

@@ -44,7 +44,6 @@ fn broker(granted: Permissions, asked: Rc<RefCell<Permissions>>) -> FakeBackend 
     for topic in [TOPIC, OFFSETS_TOPIC, transaction::TRANSACTIONS_TOPIC] {
         backend.add_topic(topic, 3);
     }
-    backend.allow_share_groups();
     // ShareAcknowledge needs it.
     let session = SessionRequest {
         group: TOPIC,

@@ -184,10 +184,6 @@ impl FakeBackend {
         });
     }
 
-    pub fn allow_share_groups(&self) {
-        self.edit(|image| _ = image.features.insert("kraft.format".to_owned(), 7));
-    }
-
     pub fn lose_controller(&self) {
         self.state.borrow_mut().controller_is_gone = true;
     }

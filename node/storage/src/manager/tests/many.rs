@@ -6,7 +6,7 @@ use crate::limits::{JOURNAL_FROM_LOGS, JOURNAL_LINES_PER_LOG};
 
 /// A process whose last log has six records. Only the journal says so.
 fn many(home: &Path) -> (LogManager, Vec<FoundLog>) {
-    let disks = with_repairs(home, false).0;
+    let disks = registered(home, false).0;
     let create = |topic| {
         let created =
             disks.create(&format!("t{topic}").into(), id(topic), SIX, LogConfig::default());

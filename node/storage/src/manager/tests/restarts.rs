@@ -19,7 +19,7 @@ struct Writer {
 impl Writer {
     fn new() -> Writer {
         let home = tempfile::tempdir().expect("a temporary directory");
-        let disks = with_repairs(home.path(), false).0;
+        let disks = registered(home.path(), false).0;
         let found = new(&disks, 1, LogConfig::default());
         Writer { home, disks, found }
     }
@@ -76,7 +76,7 @@ impl Writer {
         };
         let known = knowledge(&self.found);
         change(self.home.path());
-        let ((_, opened), work) = count(|| with_repairs(self.home.path(), was_clean));
+        let ((_, opened), work) = count(|| registered(self.home.path(), was_clean));
         assert!(!opened.has_damage);
         assert_eq!(knowledge(&opened.logs[0].1), known);
         println!("{} of {} bytes", work.read, self.found.log.size());
@@ -85,7 +85,7 @@ impl Writer {
 
     fn damaged(&self, change: impl FnOnce(&mut Vec<u8>)) -> Opened {
         edit(&self.home.path().join(SEGMENT), change);
-        with_repairs(self.home.path(), false).1
+        registered(self.home.path(), false).1
     }
 }
 
@@ -183,7 +183,7 @@ fn a_batch_whose_epoch_is_outvoted_is_a_hole_from_the_start() {
             assert_eq!(text, b"0\n2\n0 0\n1 10\n");
             *text = format!("0\n2\n0 0\n1 {start}\n").into();
         });
-        let opened = with_repairs(writer.home.path(), was_clean).1;
+        let opened = registered(writer.home.path(), was_clean).1;
         let from = Offset(start.min(10));
         let holes = [crate::Hole { from, to: from.plus(1) }];
         assert_eq!(opened.logs[0].1.log.holes(), holes, "{start} {was_clean}");
@@ -247,7 +247,7 @@ fn a_resume_point_is_void_after_a_power_failure() {
 fn an_empty_log_is_opened_with_four_lookups() {
     let mut writer = Writer::new();
     writer.checkpoint(0);
-    let (_, mut work) = count(|| with_repairs(writer.home.path(), false));
+    let (_, mut work) = count(|| registered(writer.home.path(), false));
     work.paths.retain(|path| path.starts_with(writer.found.log.dir()));
     assert_eq!(work.paths.len(), 4, "{work:?}");
 }
