@@ -22,7 +22,7 @@ pub const MAX_ACLS_BYTES: usize = 20 * 1024 * 1024;
 
 /// The ACLs in a response to DeleteAcls, which has each one once for every filter that selects it.
 /// Filters that do not overlap never reach this.
-pub const MAX_DELETED_ACLS_BYTES: usize = MAX_ACLS_BYTES;
+pub(crate) const MAX_DELETED_ACLS_BYTES: usize = MAX_ACLS_BYTES;
 
 /// Users, client ids and addresses with quotas, which every node has in memory: some 15 MB.
 pub const MAX_QUOTA_ENTITIES: usize = 50_000;
@@ -31,21 +31,21 @@ pub const MAX_QUOTA_ENTITIES: usize = 50_000;
 pub const MAX_QUOTA_NAME: usize = 512;
 
 /// Token buckets of a broker. Under a default quota each client id has one, and clients choose their ids.
-pub const MAX_QUOTA_BUCKETS: usize = 100_000;
+pub(crate) const MAX_QUOTA_BUCKETS: usize = 100_000;
 
 /// Decisions of one coordinator that wait while an append is in progress: seconds of work for a
 /// disk. Beyond that, clients try again.
-pub const MAX_WAITING_DECISIONS: usize = 10_000;
+pub(crate) const MAX_WAITING_DECISIONS: usize = 10_000;
 
 /// Bytes of these decisions: as many as a disk writes in a fraction of a second. They stay when
 /// their clients no longer wait, so without in-sync replicas they would grow without end.
-pub const MAX_WAITING_BYTES: usize = 16 * 1024 * 1024;
+pub(crate) const MAX_WAITING_BYTES: usize = 16 * 1024 * 1024;
 
 /// The part of them for one group or transactional id, so that its client does not make the coordinator refuse others.
-pub const MAX_WAITING_BYTES_OF_ONE: usize = MAX_WAITING_BYTES / 4;
+pub(crate) const MAX_WAITING_BYTES_OF_ONE: usize = MAX_WAITING_BYTES / 4;
 
 /// Its decisions that need a batch of their own, such as offsets in transactions: a fraction of a second of replication.
-pub const MAX_WAITING_BATCHES_OF_ONE: usize = 64;
+pub(crate) const MAX_WAITING_BATCHES_OF_ONE: usize = 64;
 
 /// Bytes of a configuration value (Kafka's figure).
 pub const MAX_CONFIG_VALUE: usize = 32_767;
@@ -137,7 +137,7 @@ pub const HEARTBEAT_MILLISECONDS_PER_MEMBER: i32 = 10;
 
 /// How often partitions are moved between members with different subscriptions, until the rest of
 /// the imbalance is accepted (Kafka's figure).
-pub const BALANCING_ROUNDS: usize = 16;
+pub(crate) const BALANCING_ROUNDS: usize = 16;
 
 /// Requests of one coordinator that wait for the end of a transaction: as many as the producers that
 /// a broker can serve at once. Beyond that, clients try again.
@@ -153,10 +153,10 @@ pub const PARKED_MILLISECONDS: i64 = 2_000;
 
 /// The time until a refused marker is sent again, in milliseconds. A partition has its next leader
 /// about as fast.
-pub const MARKER_RETRY_MILLISECONDS: u32 = 20;
+pub(crate) const MARKER_RETRY_MILLISECONDS: u32 = 20;
 
 /// The moves that the balancer runs at a time. Their list fits into [`MAX_CONFIG_VALUE`].
 pub const MAX_AUTO_MOVES: usize = 200;
 
 /// Subtopologies of a streams group, each of which every heartbeat looks at. Large applications have about a hundred.
-pub const MAX_SUBTOPOLOGIES: usize = 1_000;
+pub(crate) const MAX_SUBTOPOLOGIES: usize = 1_000;

@@ -29,7 +29,7 @@ impl Secret {
 
     /// Replaces the bytes by one without a meaning. An empty secret stays empty, because decisions can
     /// depend on that.
-    pub fn conceal(&mut self) {
+    pub(crate) fn conceal(&mut self) {
         if !self.is_empty() {
             *self = Secret::new([0]);
         }

@@ -14,6 +14,6 @@
 
 #![warn(unreachable_pub)]
 
-pub mod monitoring;
+pub(crate) mod monitoring;
 mod routing;
 pub mod supervisor;

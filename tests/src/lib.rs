@@ -14,7 +14,7 @@ pub mod local;
 pub mod node;
 mod panics;
 pub mod producer;
-pub mod proxy;
+pub(crate) mod proxy;
 pub mod quorum;
 pub mod secure;
 pub mod tunnel;

@@ -23,7 +23,7 @@ pub const GUEST: &str = "guest";
 const PASSWORD: &str = "password";
 
 /// Whether `KRAFT_TEST_SECURE` asks for secured clusters in all tests.
-pub fn is_requested() -> bool {
+pub(crate) fn is_requested() -> bool {
     std::env::var_os("KRAFT_TEST_SECURE").is_some_and(|value| !value.is_empty() && value != "0")
 }
 
@@ -53,7 +53,7 @@ impl Certificates {
     }
 
     /// The file for `--command-config` with which a command reaches controllers.
-    pub fn of_tool(&self) -> PathBuf {
+    pub(crate) fn of_tool(&self) -> PathBuf {
         self.dir.join("tool.properties")
     }
 

@@ -37,7 +37,7 @@ impl Tunnel {
     }
 
     /// The same on this port, or on any free one if it is 0.
-    pub fn open_on(
+    pub(crate) fn open_on(
         port: u16,
         target: SocketAddr,
         authority: &Path,

@@ -30,7 +30,7 @@ const OPTIONS: &str = "KAFKA_OPTS";
 pub struct Access {
     security: Security,
     /// For controllers, with `kraft quorum` and its like.
-    pub credentials: Option<Credentials>,
+    pub(crate) credentials: Option<Credentials>,
     /// For controllers without `peer.tls.*` whose listener has TLS or SASL.
     pub pass: Option<Pass>,
 }
@@ -42,7 +42,7 @@ impl Access {
     }
 
     /// To controllers, with a node's own certificate.
-    pub fn of_node(files: Option<&PeerTls>) -> Result<Access, Failure> {
+    pub(crate) fn of_node(files: Option<&PeerTls>) -> Result<Access, Failure> {
         let credentials = files
             .map(Credentials::load)
             .transpose()

@@ -274,7 +274,7 @@ pub fn status_of(id: i32, leader: Option<i32>, votes: bool) -> &'static str {
 }
 
 /// Each replica's distance from the leader's end, where both are known.
-pub fn with_lags(mut quorum: Quorum) -> Quorum {
+pub(crate) fn with_lags(mut quorum: Quorum) -> Quorum {
     let leader = quorum.replicas.iter().find(|replica| replica.status == "leader");
     let Some(end) = leader.map(|leader| leader.log_end_offset) else { return quorum };
     for replica in &mut quorum.replicas {

@@ -125,7 +125,7 @@ impl System {
     }
 
     /// A system of which only the vendor is known.
-    pub fn of_vendor(vendor: Vendor) -> System {
+    pub(crate) fn of_vendor(vendor: Vendor) -> System {
         use Fact::{No, Yes};
         let unknown = System { vendor, ..System::default() };
         match vendor {
@@ -179,7 +179,7 @@ impl System {
     }
 
     /// Whether the brokers accept this setting of a topic, but never show it.
-    pub fn ignores_topic_setting(&self, key: &str) -> bool {
+    pub(crate) fn ignores_topic_setting(&self, key: &str) -> bool {
         self.vendor == Vendor::Redpanda && IGNORED_BY_REDPANDA.contains(&key)
     }
 
@@ -249,8 +249,8 @@ mod tests {
     const KRAFT_APIS: [i16; 2] = [WRITE_TXN_MARKERS, DESCRIBE_QUORUM];
 
     fn system(id: &str, produce: i16, apis: &[i16], features: &[&str]) -> System {
-        let mut introduction = Introduction::default();
-        introduction.cluster_id = Some(id.to_owned());
+        let mut introduction =
+            Introduction { cluster_id: Some(id.to_owned()), ..Introduction::default() };
         introduction.apis.extend(apis.iter().map(|&api| (api, 0)).chain([(PRODUCE, produce)]));
         let supported = features.iter().map(|&feature| (feature.to_owned(), 0..=1));
         introduction.features.supported.extend(supported);

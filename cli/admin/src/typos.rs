@@ -36,7 +36,7 @@ impl<'a> Known<'a> {
     }
 
     /// Returns the known name that `name` probably means. A known name means no other one.
-    pub fn meant_by(&self, name: &str) -> Option<&'a str> {
+    pub(crate) fn meant_by(&self, name: &str) -> Option<&'a str> {
         if self.names.binary_search(&name).is_ok() {
             return None;
         }

@@ -14,7 +14,7 @@ pub fn bytes(text: &str) -> Option<u64> {
 }
 
 /// The value of a setting as brokers take it: `1d` and `1GB` become numbers. All else stays as it is.
-pub fn without_unit(key: &str, value: &str) -> String {
+pub(crate) fn without_unit(key: &str, value: &str) -> String {
     let number = match value.trim() {
         text if !text.ends_with(char::is_alphabetic) => None,
         text if key.ends_with(".ms") => duration_ms(text).map(|ms| ms.to_string()),
@@ -27,7 +27,7 @@ pub fn without_unit(key: &str, value: &str) -> String {
 }
 
 /// The value of a setting or a quota as people write it, in the largest unit that keeps it exact.
-pub fn with_unit(key: &str, value: &str) -> String {
+pub(crate) fn with_unit(key: &str, value: &str) -> String {
     const TIMES: [(&str, u64); 5] =
         [("d", 86_400_000), ("h", 3_600_000), ("m", 60_000), ("s", 1_000), ("ms", 1)];
     const SIZES: [(&str, u64); 8] = [

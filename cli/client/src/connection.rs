@@ -189,7 +189,7 @@ impl Connection {
     }
 
     /// Sends a request to which the broker sends no response (Produce with acks=0).
-    pub async fn send_only<R: Request>(&self, request: &R) -> Result<(), ClientError> {
+    pub(crate) async fn send_only<R: Request>(&self, request: &R) -> Result<(), ClientError> {
         let version = self.version(api_of::<R>())?;
         let (frame, _) = self.encode(request, version)?;
         if guard::is_installed() {

@@ -7,7 +7,7 @@ use proto_kafka::protocol::{Decodable, Encodable, HeaderVersion, Request, StrByt
 /// The largest frame either way: what a broker takes (`socket.request.max.bytes`).
 pub const MAX_FRAME: usize = 100 * 1024 * 1024;
 /// Bytes read at once.
-pub const READ_BUFFER: usize = 64 * 1024;
+pub(crate) const READ_BUFFER: usize = 64 * 1024;
 
 pub(crate) const HTTP: &str =
     "it is HTTP, so this port is that of a web server, such as the live page, and not of a broker";
@@ -56,7 +56,7 @@ pub fn decode_response<R: Request>(mut frame: Bytes, version: i16) -> Result<R::
 }
 
 /// The next whole frame of `buffer`, without its length. If it is not whole yet, makes room for the rest.
-pub fn split_frame(buffer: &mut BytesMut) -> Result<Option<Bytes>, String> {
+pub(crate) fn split_frame(buffer: &mut BytesMut) -> Result<Option<Bytes>, String> {
     let Some(prefix) = buffer.first_chunk::<4>() else {
         buffer.reserve(READ_BUFFER);
         return Ok(None);

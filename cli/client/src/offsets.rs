@@ -220,7 +220,7 @@ impl Client {
     }
 
     /// Groups `partitions` by leader. Refreshes the metadata if a leader is unknown.
-    pub async fn by_leader(
+    pub(crate) async fn by_leader(
         &self,
         topic: &str,
         partitions: &[i32],

@@ -323,14 +323,14 @@ impl Client {
     }
 
     /// The leader of a partition as the cache has it; `None` asks for a refresh.
-    pub fn cached_leader(&self, topic: &str, partition: i32) -> Option<i32> {
+    pub(crate) fn cached_leader(&self, topic: &str, partition: i32) -> Option<i32> {
         let state = self.state();
         let partitions = &state.topics.get(topic)?.partitions;
         partitions.iter().find(|known| known.index == partition)?.leader
     }
 
     /// Forgets a partition's leader, after a request to it has failed.
-    pub fn forget_leader(&self, topic: &str, partition: i32) {
+    pub(crate) fn forget_leader(&self, topic: &str, partition: i32) {
         let mut state = self.state();
         let Some(known) = state.topics.get_mut(topic) else { return };
         for metadata in known.partitions.iter_mut().filter(|known| known.index == partition) {

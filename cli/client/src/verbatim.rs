@@ -114,11 +114,6 @@ impl Client {
         .await
     }
 
-    /// Whether the client has the permission to read the topic.
-    pub async fn may_read(&self, topic: &str) -> Result<bool, ClientError> {
-        Ok(self.unreadable_topics(&[topic]).await?.is_empty())
-    }
-
     /// Those of the topics that the client has no permission to read.
     pub async fn unreadable_topics(&self, topics: &[&str]) -> Result<Vec<String>, ClientError> {
         // No log has this offset, so no records are read.

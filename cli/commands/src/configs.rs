@@ -109,7 +109,7 @@ fn altered_text(altered: &Altered, dry_run: bool) -> String {
 }
 
 /// Keys and values, however they were set.
-pub fn config_table(configs: &[Config]) -> String {
+pub(crate) fn config_table(configs: &[Config]) -> String {
     let rows = configs.iter().map(|Config { entry, without_effect }| {
         let value =
             if entry.sensitive { "(hidden)".to_owned() } else { or_dash(entry.value.as_ref()) };

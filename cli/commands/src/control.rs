@@ -136,7 +136,7 @@ pub fn restart(args: &RestartArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-pub fn restart_node(dir: &Dir, id: i32) -> Result<ProcessId, Failure> {
+pub(crate) fn restart_node(dir: &Dir, id: i32) -> Result<ProcessId, Failure> {
     let target = Target::find(dir, id)?;
     if target.state.running().is_none() {
         return Err(Failure::new(format!("cannot restart node {id}"))

@@ -164,7 +164,7 @@ fn partitions_text(status: &ClusterStatus) -> Option<String> {
     })
 }
 
-pub fn node_table(status: &ClusterStatus) -> String {
+pub(crate) fn node_table(status: &ClusterStatus) -> String {
     let rows = status.nodes.iter().map(|node| {
         vec![
             node.id.to_string(),

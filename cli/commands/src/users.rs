@@ -216,7 +216,7 @@ fn warn_of_odd_name(name: &str) {
 }
 
 /// The first line of a file.
-pub fn read_password(path: &Path) -> Result<Secret, Failure> {
+pub(crate) fn read_password(path: &Path) -> Result<Secret, Failure> {
     let failed = || format!("cannot read the password in '{}'", path.display());
     let text = Secret::new(FileLimit::SETTINGS.read_to_string(path).doing(failed)?);
     password(&text).map_err(|why| Failure::new(failed()).because(why))

@@ -36,7 +36,7 @@ pub struct Local {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Fault {
+pub(crate) enum Fault {
     Kill,
     /// Kill it, and leave it down.
     Hold,
@@ -48,7 +48,7 @@ pub enum Fault {
 
 /// The network of a node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Network {
+pub(crate) enum Network {
     Works,
     /// Nothing arrives from other nodes, and maybe not from clients.
     Cut {
@@ -115,7 +115,7 @@ impl Site {
     }
 
     /// A client without retries, for questions that the page repeats anyway.
-    pub fn looking(&self) -> Client {
+    pub(crate) fn looking(&self) -> Client {
         let patience = if self.local.is_some() { LOCAL_PATIENCE } else { PATIENCE };
         Client::new(ClientOptions {
             connect_timeout: patience,
@@ -126,7 +126,7 @@ impl Site {
     }
 
     /// A client for a question of a person, who does not wait longer.
-    pub fn asking(&self) -> Client {
+    pub(crate) fn asking(&self) -> Client {
         Client::new(ClientOptions {
             request_timeout: PATIENCE,
             total_timeout: PATIENCE,
@@ -146,7 +146,7 @@ impl Local {
     }
 
     /// Waits until the nodes know it.
-    pub fn set_network(&self, id: i32, network: Network) -> Result<(), Failure> {
+    pub(crate) fn set_network(&self, id: i32, network: Network) -> Result<(), Failure> {
         let cluster = self.cluster();
         cluster.node(id)?;
         order(&self.dir, &cluster, |orders| {
@@ -166,7 +166,7 @@ impl Local {
         heal(&self.dir, &self.cluster()).map(drop)
     }
 
-    pub fn inflict(&self, fault: Fault, id: i32) -> Result<(), Failure> {
+    pub(crate) fn inflict(&self, fault: Fault, id: i32) -> Result<(), Failure> {
         let cluster = self.cluster();
         let node = cluster.node(id)?;
         let state = SupervisorState::load(&self.dir)?;

@@ -4,7 +4,7 @@ use kraft_client::ClientError;
 use kraft_model::ErrorCode;
 use kraft_output::{Failure, advice, for_topic, line, visible};
 
-pub enum Fault {
+pub(crate) enum Fault {
     Client(ClientError),
     /// The tool's own message.
     Said(String),
@@ -45,7 +45,7 @@ impl From<Fault> for Failure {
 
 impl Fault {
     /// Prints `before` and the message to standard output. `describe` makes that of a client's error.
-    pub fn announced(self, before: &str, describe: fn(&ClientError) -> String) -> Failure {
+    pub(crate) fn announced(self, before: &str, describe: fn(&ClientError) -> String) -> Failure {
         let message = match &self {
             Fault::Client(error) => describe(error),
             Fault::Said(message) => visible(message),

@@ -24,7 +24,7 @@ pub fn explore<M: Checked>(model: &M) -> Outcome {
 
 /// Visits the states of `model` until a limit is reached or an invariant is violated. Then it also
 /// searches for the shortest counterexample.
-pub fn explore_within<M: Checked>(model: &M, limits: &SearchLimits) -> Outcome {
+pub(crate) fn explore_within<M: Checked>(model: &M, limits: &SearchLimits) -> Outcome {
     explore_erased(KraftModel::of(model), limits)
 }
 

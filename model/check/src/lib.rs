@@ -14,7 +14,7 @@
 
 mod about;
 mod any_model;
-pub mod balancer;
+pub(crate) mod balancer;
 pub mod broker;
 mod charges;
 pub mod cleaner;
@@ -35,10 +35,10 @@ mod guarantees;
 mod host;
 mod hosted;
 mod judged;
-pub mod levels;
+pub(crate) mod levels;
 mod memo;
 pub mod metadata;
-pub mod migration;
+pub(crate) mod migration;
 #[cfg(test)]
 mod negative_control;
 mod observed;
@@ -65,7 +65,7 @@ mod value;
 pub use about::{About, about};
 pub use count::{Count, Projected, count};
 pub use counterexample::{Counterexample, Step};
-pub use explore::{explore, explore_within};
+pub use explore::explore;
 pub use explorer::serve;
 pub use first_steps::{first_difference, first_steps};
 pub use guarantees::{Basis, GUARANTEES, Guarantee};
@@ -73,7 +73,9 @@ pub use outcome::{Outcome, SearchLimits};
 pub use progress::Progress;
 pub use refinement::StepCheck;
 pub use replay::{End, Replayed, replay};
-pub use search::{counterexample, counterexample_within, search_within};
+pub use search::counterexample;
+#[cfg(test)]
+use search::search_within;
 pub use shown::Draw;
 pub use value::Value;
 
@@ -96,7 +98,7 @@ pub struct Mutated {
 
 impl Mutated {
     pub const SHIPPED: Mutated = Mutated { bug: None, is_kafka: false };
-    pub const KAFKA: Mutated = Mutated { bug: None, is_kafka: true };
+    pub(crate) const KAFKA: Mutated = Mutated { bug: None, is_kafka: true };
 
     /// The shipped rules with this bug.
     pub const fn with(bug: Bug) -> Mutated {

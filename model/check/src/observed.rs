@@ -42,23 +42,29 @@ impl Observed {
         (0..).map(Offset).zip(self.shown.iter().copied())
     }
 
-    pub fn acknowledged_are_on(&self, replica: &impl ReplicaLog<Record = SmallRecord>) -> bool {
+    pub(crate) fn acknowledged_are_on(
+        &self,
+        replica: &impl ReplicaLog<Record = SmallRecord>,
+    ) -> bool {
         (0..).zip(self.acknowledged).all(|(value, offset)| {
             let found = |at: u8| replica.record(Offset(at.into()));
             offset.is_none_or(|at| found(at).is_some_and(|record| record.value == value))
         })
     }
 
-    pub fn shown_are_on(&self, replica: &impl ReplicaLog<Record = SmallRecord>) -> bool {
+    pub(crate) fn shown_are_on(&self, replica: &impl ReplicaLog<Record = SmallRecord>) -> bool {
         invariant::has_acknowledged_records(replica, self.shown())
     }
 
-    pub fn agrees_with<B: ReplicaLog<Record = SmallRecord>>(&self, brokers: &[Shared<B>]) -> bool {
+    pub(crate) fn agrees_with<B: ReplicaLog<Record = SmallRecord>>(
+        &self,
+        brokers: &[Shared<B>],
+    ) -> bool {
         brokers.iter().all(|broker| invariant::serves_the_same_records(&**broker, self.shown()))
     }
 
     /// Whether a leader after the first one has appended an acknowledged record.
-    pub fn has_record_of_later_leader(&self) -> bool {
+    pub(crate) fn has_record_of_later_leader(&self) -> bool {
         let offsets = self.acknowledged.iter().flatten();
         offsets.filter_map(|&at| self.shown.get(usize::from(at))).any(|record| record.epoch > 0)
     }

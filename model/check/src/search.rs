@@ -25,7 +25,7 @@ pub fn counterexample<M: Checked>(model: &M) -> Option<Counterexample> {
 }
 
 /// As [`counterexample`], within limits.
-pub fn counterexample_within<M: Checked>(
+pub(crate) fn counterexample_within<M: Checked>(
     model: &M,
     limits: &SearchLimits,
 ) -> Option<Counterexample> {
@@ -40,7 +40,8 @@ pub(super) fn shortest_counterexample(
 }
 
 /// As [`counterexample_within`]. Returns also the numbers of the search.
-pub fn search_within<M: Checked>(model: &M, limits: &SearchLimits) -> Outcome {
+#[cfg(test)]
+pub(crate) fn search_within<M: Checked>(model: &M, limits: &SearchLimits) -> Outcome {
     search_erased(KraftModel::of(model), limits)
 }
 

@@ -44,7 +44,7 @@ impl<T: Clone> Shared<T> {
 
 impl<T: Hash> Shared<T> {
     /// Hashes an optional part as one word. No digest equals [`UNKNOWN`].
-    pub fn hash_if_some(part: &Option<Shared<T>>, state: &mut impl Hasher) {
+    pub(crate) fn hash_if_some(part: &Option<Shared<T>>, state: &mut impl Hasher) {
         state.write_u64(part.as_ref().map_or(UNKNOWN, Shared::digest));
     }
 

@@ -56,7 +56,7 @@ impl Planner<'_> {
         self.even_leaders();
     }
 
-    pub fn even_replicas(&mut self) {
+    pub(crate) fn even_replicas(&mut self) {
         let (shares, bytes) = (self.shares(|_| 1.0), self.shares(|it| it.bytes as f64));
         self.level(&self.open().collect::<Vec<_>>(), &shares, &bytes);
         // The spread can leave no direct move between racks. Within a rack there always is one.
@@ -97,7 +97,7 @@ impl Planner<'_> {
     }
 
     /// Exchanges large replicas for small ones. This ends, because each exchange lowers the sum of the squared excesses.
-    pub fn even_bytes(&mut self) {
+    pub(crate) fn even_bytes(&mut self) {
         let (brokers, shares): (Vec<_>, _) =
             (self.open().collect(), self.shares(|it| it.bytes as f64));
         let mut has_changed = true;

@@ -73,7 +73,7 @@ impl Planner<'_> {
         true
     }
 
-    pub fn spread_over_racks(&mut self) {
+    pub(crate) fn spread_over_racks(&mut self) {
         if self.racks.len() < 2 {
             return;
         }

@@ -221,7 +221,7 @@ impl<S: Service, R: Rules> Step<'_, S, R> {
 
     /// Responds at once, without waiting for a commit. Only for responses that need not be true
     /// after a failover. For example, heartbeats must work while the log cannot commit.
-    pub fn reply_at_once(&mut self, id: RequestId, response: S::Response) {
+    pub(crate) fn reply_at_once(&mut self, id: RequestId, response: S::Response) {
         self.fx.push(Effect::Reply { id, response });
     }
 
@@ -243,7 +243,7 @@ impl<S: Service, R: Rules> Step<'_, S, R> {
         self.fx.push(Effect::SetTimer(timer));
     }
 
-    pub fn cancel_timer(&mut self, timer: S::Timer) {
+    pub(crate) fn cancel_timer(&mut self, timer: S::Timer) {
         self.fx.push(Effect::CancelTimer(timer));
     }
 

@@ -67,7 +67,7 @@ impl Active {
     }
 
     /// G21: checks that there is memory for so many more bytes in the group.
-    pub fn check_memory(
+    pub(crate) fn check_memory(
         &self,
         group: &str,
         more: usize,
@@ -85,7 +85,11 @@ impl Active {
     }
 
     /// The same for the changes of a draft.
-    pub fn check_memory_for(&self, draft: &Draft, state: &GroupState) -> Result<(), ErrorCode> {
+    pub(crate) fn check_memory_for(
+        &self,
+        draft: &Draft,
+        state: &GroupState,
+    ) -> Result<(), ErrorCode> {
         let more = draft.group.bytes().saturating_sub(self.bytes_of(&draft.name, state));
         self.check_memory(&draft.name, more, state)
     }

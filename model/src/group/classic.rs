@@ -97,7 +97,7 @@ impl ClassicGroup {
     }
 
     /// Whether the group has no state besides its records.
-    pub fn is_gone(&self) -> bool {
+    pub(crate) fn is_gone(&self) -> bool {
         self.phase == Phase::Empty && self.pending.is_empty()
     }
 
@@ -146,14 +146,14 @@ impl ClassicGroup {
         members.map(|(id, _)| id.clone()).collect()
     }
 
-    pub fn add_pending(&mut self, id: &str) {
+    pub(crate) fn add_pending(&mut self, id: &str) {
         if self.pending.insert(id.to_owned()) {
             self.pending_bytes += id.len();
         }
     }
 
     /// Returns whether the id was pending.
-    pub fn remove_pending(&mut self, id: &str) -> bool {
+    pub(crate) fn remove_pending(&mut self, id: &str) -> bool {
         let was_pending = self.pending.remove(id);
         if was_pending {
             self.pending_bytes -= id.len();
@@ -164,11 +164,6 @@ impl ClassicGroup {
     /// The member with this instance id.
     pub fn static_member(&self, instance: &str) -> Option<&str> {
         self.tally.instances.first(instance).map(|id| &**id)
-    }
-
-    /// The static members by their instance ids.
-    pub fn static_members(&self) -> BTreeMap<&str, &str> {
-        self.tally.instances.names()
     }
 
     /// G23: checks that a request comes from a member. A process that was replaced by another one
@@ -199,7 +194,7 @@ impl ClassicGroup {
         self.members.values().map(|member| member.rebalance_timeout).max().unwrap_or_default()
     }
 
-    pub fn session_key(&self, member: &str) -> TimerKey {
+    pub(crate) fn session_key(&self, member: &str) -> TimerKey {
         TimerKey::Session { group: self.name.clone(), member: member.to_owned() }
     }
 
@@ -207,7 +202,7 @@ impl ClassicGroup {
         TimerKey::Join { group: self.name.clone() }
     }
 
-    pub fn quiet_key(&self) -> TimerKey {
+    pub(crate) fn quiet_key(&self) -> TimerKey {
         TimerKey::Quiet { group: self.name.clone() }
     }
 
@@ -217,7 +212,7 @@ impl ClassicGroup {
 
     /// G24: restarts the member's session, after a request or a response. The session does not
     /// expire while a request of the member waits for its response.
-    pub fn touch<R: Rules>(&self, member: &str, step: &mut Step<'_, R>) {
+    pub(crate) fn touch<R: Rules>(&self, member: &str, step: &mut Step<'_, R>) {
         if let Some(it) = self.members.get(member).filter(|it| it.parked.is_none()) {
             step.set_timer(self.session_key(member).after(it.session_timeout));
         }

@@ -85,11 +85,11 @@ pub enum MigrationPolicy {
 }
 
 impl MigrationPolicy {
-    pub fn allows_upgrade(self) -> bool {
+    pub(crate) fn allows_upgrade(self) -> bool {
         matches!(self, MigrationPolicy::Bidirectional | MigrationPolicy::Upgrade)
     }
 
-    pub fn allows_downgrade(self) -> bool {
+    pub(crate) fn allows_downgrade(self) -> bool {
         matches!(self, MigrationPolicy::Bidirectional | MigrationPolicy::Downgrade)
     }
 }

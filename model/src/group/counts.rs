@@ -1,10 +1,7 @@
 //! Counts that follow the members of a group, so that a request need not read all of them.
 
 use std::borrow::Borrow;
-use std::collections::BTreeMap;
-use std::sync::Arc;
 
-use crate::collect::CollectByInsert;
 use crate::shared_map::SharedMap;
 
 /// Whether something enters a count or leaves it. One function does both, so they cannot differ.
@@ -93,14 +90,5 @@ impl<K: Ord + Clone, V: Ord + Clone> Index<K, V> {
 
     pub(super) fn iter(&self) -> impl Iterator<Item = (&K, &Counts<V>)> {
         self.0.iter()
-    }
-}
-
-impl Index<Arc<str>, Arc<str>> {
-    /// Each key with its highest value.
-    pub(super) fn names(&self) -> BTreeMap<&str, &str> {
-        self.iter()
-            .flat_map(|(key, values)| values.keys().map(|value| (&**key, &**value)))
-            .collect_by_insert()
     }
 }

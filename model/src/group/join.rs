@@ -201,7 +201,7 @@ impl ClassicGroup {
     }
 
     /// Keeps the request until all members have joined.
-    pub fn park_join<R: Rules>(
+    pub(crate) fn park_join<R: Rules>(
         &mut self,
         id: &str,
         request: RequestId,
@@ -253,7 +253,7 @@ impl ClassicGroup {
     }
 
     /// Responds to a JoinGroup request. The member must now send SyncGroup in time (G30).
-    pub fn answer_join<R: Rules>(
+    pub(crate) fn answer_join<R: Rules>(
         &mut self,
         request: RequestId,
         joined: Joined,

@@ -121,12 +121,12 @@ impl Member {
 
 impl Join {
     /// Roughly the bytes that the member keeps in memory.
-    pub fn member_bytes(&self) -> usize {
+    pub(crate) fn member_bytes(&self) -> usize {
         bytes(&self.client_id, self.instance.as_deref(), &self.protocols)
     }
 
     /// The size of the member that joins with this request.
-    pub fn member_size(&self) -> usize {
+    pub(crate) fn member_size(&self) -> usize {
         size(&self.client_id, self.instance.as_deref(), &self.protocols)
     }
 }

@@ -56,7 +56,7 @@ impl GroupService {
     }
 
     /// G24, G22: a member's session has expired, or no client has joined with a new member id in time.
-    pub fn session_ended<R: Rules>(
+    pub(crate) fn session_ended<R: Rules>(
         &self,
         active: &mut Active,
         group: &str,
@@ -69,7 +69,7 @@ impl GroupService {
     }
 
     /// G30: removes members that have not sent SyncGroup in time, even if they send heartbeats.
-    pub fn sync_timed_out<R: Rules>(
+    pub(crate) fn sync_timed_out<R: Rules>(
         &self,
         active: &mut Active,
         group: &str,
@@ -159,7 +159,7 @@ impl ClassicGroup {
 
     /// G17: a client sends no other request while one is waiting. If it does, the connection of the
     /// waiting request is lost, so that request is answered.
-    pub fn supersede<R: Rules>(&mut self, id: &str, step: &mut Step<'_, R>) {
+    pub(crate) fn supersede<R: Rules>(&mut self, id: &str, step: &mut Step<'_, R>) {
         let parked = self.progress(id, |member| member.parked.take()).flatten();
         if let Some(parked) = parked.filter(|_| !step.rules().injects(Bug::ParkedTwice)) {
             if parked.kind == ParkedKind::Sync {

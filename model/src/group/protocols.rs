@@ -22,7 +22,7 @@ impl ClassicGroup {
 
     /// Each member votes for the first of its protocols that all members support. If two have the
     /// same number of votes, the name that sorts first wins.
-    pub fn elect_protocol(&self) -> String {
+    pub(crate) fn elect_protocol(&self) -> String {
         let mut votes: BTreeMap<&str, usize> = BTreeMap::new();
         for member in self.members.values() {
             if let Some(vote) = member.protocols.iter().find(|own| self.is_common(own)) {
@@ -63,7 +63,7 @@ pub enum Subscription<'a> {
 }
 
 impl Subscription<'_> {
-    pub fn may_contain(&self, topic: &str) -> bool {
+    pub(crate) fn may_contain(&self, topic: &str) -> bool {
         match self {
             Subscription::Topics(topics) => topics.contains(topic),
             Subscription::Unknown => true,

@@ -13,7 +13,7 @@ use super::service::{GroupService, Step};
 impl ClassicGroup {
     /// Begins a rebalance: all members must join again. Members that wait for an assignment receive
     /// an error at once, the others with their next heartbeat.
-    pub fn rebalance<R: Rules>(
+    pub(crate) fn rebalance<R: Rules>(
         &mut self,
         service: &GroupService,
         why: &'static str,
@@ -39,7 +39,7 @@ impl ClassicGroup {
     }
 
     /// G25: another member has joined a new group, so further ones may follow.
-    pub fn wait_for_quiet<R: Rules>(&self, step: &mut Step<'_, R>) {
+    pub(crate) fn wait_for_quiet<R: Rules>(&self, step: &mut Step<'_, R>) {
         if self.phase == (Phase::Preparing { is_first: true }) {
             step.set_timer(self.quiet_key().after(QUIET_JOIN_MILLISECONDS));
         }
@@ -69,7 +69,7 @@ impl ClassicGroup {
 
     /// G26: completes the rebalance if all members have joined, and no client still has to join
     /// with its new member id. A new group also waits for further members (G25).
-    pub fn complete_join_if_due<R: Rules>(
+    pub(crate) fn complete_join_if_due<R: Rules>(
         &mut self,
         service: &GroupService,
         step: &mut Step<'_, R>,
@@ -83,7 +83,11 @@ impl ClassicGroup {
 
     /// G27: begins the next generation without the members that have not joined. Static members
     /// stay, because their processes may be restarting.
-    pub fn complete_join<R: Rules>(&mut self, service: &GroupService, step: &mut Step<'_, R>) {
+    pub(crate) fn complete_join<R: Rules>(
+        &mut self,
+        service: &GroupService,
+        step: &mut Step<'_, R>,
+    ) {
         step.cancel_timer(self.quiet_key().after(0));
         step.cancel_timer(self.join_key().after(0));
         for absent in self.members_that(|member| !member.has_joined() && member.instance.is_none())

@@ -49,7 +49,7 @@ impl GroupState {
     }
 
     /// Roughly the bytes of all subscriptions outside the classic protocol.
-    pub fn subscribed(&self) -> usize {
+    pub(crate) fn subscribed(&self) -> usize {
         self.subscribed
     }
 

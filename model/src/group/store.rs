@@ -21,7 +21,7 @@ impl ClassicGroup {
     }
 
     /// A member in the form of the record, with this assignment.
-    pub fn stored_member(&self, id: &str, assignment: Vec<u8>) -> Option<StoredMember> {
+    pub(crate) fn stored_member(&self, id: &str, assignment: Vec<u8>) -> Option<StoredMember> {
         let member = self.members.get(id)?;
         Some(StoredMember {
             instance: member.instance.clone(),

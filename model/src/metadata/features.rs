@@ -8,7 +8,7 @@ pub const METADATA_VERSION: i16 = 25;
 
 /// The oldest metadata.version that Kafka 4 supports (3.3-IV3), and so the lowest that brokers
 /// report.
-pub const OLDEST_METADATA_VERSION: i16 = 7;
+pub(crate) const OLDEST_METADATA_VERSION: i16 = 7;
 
 /// At level 2 clients give each transaction an epoch of its own (T20). Brokers serve the requests of all levels.
 pub const TRANSACTION_FEATURE: &str = "transaction.version";

@@ -45,7 +45,7 @@ pub use controller::{
     check_topic_name, replace_process,
 };
 pub use event::{Effect, Effects, Event, Fenced, Notice, Timer};
-pub use features::{Feature, METADATA_VERSION, OLDEST_METADATA_VERSION, TRANSACTION_FEATURE};
+pub use features::{Feature, METADATA_VERSION, TRANSACTION_FEATURE};
 pub use image::{Broker, Configs, Image, Partitions, Topic};
 pub use level::{FORMAT_FEATURE, FormatLevel, METADATA_VERSION_FEATURE};
 pub use logs::{Finding, Inventory, LogReport, LogSize, ReportLogs, ReportSpace};

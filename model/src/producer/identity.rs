@@ -25,7 +25,7 @@ impl Producer {
     /// T6: the last epoch of a client. The one after it only fences the client.
     pub const LAST_EPOCH: ProducerEpoch = ProducerEpoch(i16::MAX - 1);
 
-    pub fn is_used_up(self) -> bool {
+    pub(crate) fn is_used_up(self) -> bool {
         self.epoch >= Producer::LAST_EPOCH
     }
 

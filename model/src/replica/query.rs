@@ -54,7 +54,7 @@ impl<R: Rules> Replica<R> {
 
     /// R6: the replicas that the controller may elect in place of this leader. While the ISR is too small, any of them may
     /// be in the ELR (P6).
-    pub fn possible_successors(&self) -> Vec<NodeId> {
+    pub(crate) fn possible_successors(&self) -> Vec<NodeId> {
         let may_be_elected = |node: &NodeId| {
             if self.rules.injects(Bug::ReadFromLoneLeader) {
                 return self.committed_isr().contains(node);

@@ -77,7 +77,7 @@ fn checksum(bytes: &[u8]) -> u32 {
 
 /// A trace file, read entry by entry.
 #[derive(Clone, Debug)]
-pub struct TraceFile<'a> {
+pub(crate) struct TraceFile<'a> {
     pub header: Header,
     bytes: &'a [u8],
     at: usize,
@@ -88,7 +88,7 @@ pub struct TraceFile<'a> {
 impl<'a> TraceFile<'a> {
     /// # Errors
     /// If `bytes` are not a trace that this release can read.
-    pub fn open(bytes: &'a [u8]) -> Result<TraceFile<'a>, ReadError> {
+    pub(crate) fn open(bytes: &'a [u8]) -> Result<TraceFile<'a>, ReadError> {
         let (magic, _) = bytes.split_at_checked(MAGIC.len()).ok_or(ReadError::Foreign)?;
         match magic.split_last() {
             Some((&format, name)) if name == &MAGIC[..7] && format != FORMAT => {
@@ -120,7 +120,7 @@ impl<'a> TraceFile<'a> {
     }
 
     /// The length of the torn tail, once the end was reached.
-    pub fn torn(&self) -> Option<usize> {
+    pub(crate) fn torn(&self) -> Option<usize> {
         self.torn
     }
 
@@ -128,7 +128,7 @@ impl<'a> TraceFile<'a> {
     ///
     /// # Errors
     /// If the entry is damaged. The rest of the file cannot be read.
-    pub fn next_entry(&mut self) -> Result<Option<(u64, Entry)>, ReadError> {
+    pub(crate) fn next_entry(&mut self) -> Result<Option<(u64, Entry)>, ReadError> {
         let (entry, at) = (self.entry + 1, self.at);
         match next_frame(self.bytes, &mut self.at) {
             Next::Frame(bytes) => {

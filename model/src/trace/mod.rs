@@ -37,7 +37,7 @@ pub use crate::traced::{
 };
 pub use codec::{DecodeError, EncodeError};
 pub use entry::{Entry, Header, Outcome};
-pub use frame::{FORMAT, ReadError, TraceFile, begin_file};
+pub use frame::{FORMAT, ReadError, begin_file};
 pub use machines::{AnyMachine, Input, Output, Start, WithLog};
 pub use merge::Merged;
 pub use record::{Recordable, Recording, StepRecorder, Track};

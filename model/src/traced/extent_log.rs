@@ -39,7 +39,7 @@ impl ExtentLog {
     }
 
     /// Whether the machine has made exactly the calls that are in the recording.
-    pub fn is_in_step(&self) -> bool {
+    pub(crate) fn is_in_step(&self) -> bool {
         !self.is_lost.get() && self.answers.borrow().is_empty()
     }
 

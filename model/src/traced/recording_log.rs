@@ -82,17 +82,17 @@ impl<L: RecordedLog> OptionalLog for L {
 }
 
 /// `log`, and the results that do not follow from its state.
-pub struct RecordingLog<'a, L> {
+pub(crate) struct RecordingLog<'a, L> {
     log: &'a mut L,
     answers: RefCell<Vec<Answer>>,
 }
 
 impl<'a, L> RecordingLog<'a, L> {
-    pub fn new(log: &'a mut L) -> Self {
+    pub(crate) fn new(log: &'a mut L) -> Self {
         RecordingLog { log, answers: RefCell::default() }
     }
 
-    pub fn answers(self) -> Vec<Answer> {
+    pub(crate) fn answers(self) -> Vec<Answer> {
         self.answers.into_inner()
     }
 

@@ -91,7 +91,7 @@ impl Active {
 
     /// T2: markers can take long, for instance if a partition has no leader. Then clients have to try
     /// again.
-    pub fn expire_parked<R: Rules>(&mut self, before: i64, step: &mut Step<'_, R>) {
+    pub(crate) fn expire_parked<R: Rules>(&mut self, before: i64, step: &mut Step<'_, R>) {
         if self.parked == 0 {
             return;
         }

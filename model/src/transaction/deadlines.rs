@@ -88,7 +88,7 @@ impl TransactionService {
 
     /// W1: stored times say nothing now. But a transaction that this coordinator has seen open for its whole timeout is
     /// at least so old.
-    pub fn watch_unconfirmed<R: Rules>(
+    pub(crate) fn watch_unconfirmed<R: Rules>(
         &self,
         active: &mut Active,
         steady: i64,

@@ -12,7 +12,7 @@ use super::service::{Step, TransactionService};
 impl TransactionService {
     /// T4, T14: every partition of the transaction gets a marker when the outcome is committed. A new
     /// coordinator does not know which ones have it already, and a second one changes nothing.
-    pub fn begin_end<R: Rules>(
+    pub(crate) fn begin_end<R: Rules>(
         &self,
         active: &mut Active,
         id: &str,

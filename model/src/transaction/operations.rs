@@ -97,7 +97,7 @@ impl Service for TransactionService {
 
 impl TransactionService {
     /// A request has arrived, or has waited for the end of a transaction.
-    pub fn decide_request<R: Rules>(
+    pub(crate) fn decide_request<R: Rules>(
         &self,
         active: &mut Active,
         id: RequestId,

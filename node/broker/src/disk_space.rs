@@ -97,7 +97,7 @@ impl DiskSpace {
     }
 
     /// The directories that refuse producers, each with its `log.min.free.bytes`.
-    pub fn full_dirs(&self) -> impl Iterator<Item = (&Path, u64)> {
+    pub(crate) fn full_dirs(&self) -> impl Iterator<Item = (&Path, u64)> {
         self.disks.iter().filter(|disk| disk.refuses_producers.load(Relaxed)).filter_map(|disk| {
             let total = disk.seen().space?.total;
             Some((disk.dir.as_path(), disk.configured.unwrap_or_else(|| default_minimum(total))))
@@ -105,12 +105,12 @@ impl DiskSpace {
     }
 
     /// Whether a producer may append so many bytes in `dir`.
-    pub fn admits_producer(&self, dir: &Path, bytes: usize) -> bool {
+    pub(crate) fn admits_producer(&self, dir: &Path, bytes: usize) -> bool {
         self.disk(dir).is_none_or(|disk| disk.admits(&disk.refuses_producers, bytes))
     }
 
     /// Whether a follower may append so many bytes in `dir`.
-    pub fn admits_follower(&self, dir: &Path, bytes: usize) -> bool {
+    pub(crate) fn admits_follower(&self, dir: &Path, bytes: usize) -> bool {
         self.disk(dir).is_none_or(|disk| disk.admits(&disk.stops_followers, bytes))
     }
 
@@ -131,7 +131,7 @@ impl DiskSpace {
     }
 
     /// Waits for the disk.
-    pub fn count_strays(&self) {
+    pub(crate) fn count_strays(&self) {
         for disk in &self.disks {
             let (strays, bytes) = count_strays(&disk.dir);
             let mut seen = disk.seen();

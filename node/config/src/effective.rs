@@ -81,7 +81,7 @@ impl Effective<'_> {
     }
 
     /// The dynamic values of this broker, then those of all brokers.
-    pub fn dynamic_of_broker(&self, name: &'static str) -> Vec<Setting> {
+    pub(crate) fn dynamic_of_broker(&self, name: &'static str) -> Vec<Setting> {
         let id = self.config.node_id.to_string();
         let places = [(id.as_str(), Source::DynamicBroker), ("", Source::DynamicDefault)];
         let set = places.into_iter().filter_map(|(resource, source)| {

@@ -21,7 +21,7 @@ pub(crate) type FetchTurn = OwnedMutexGuard<Option<FetchSession>>;
 /// The response, or the reason to close the connection.
 pub struct Answer {
     pub frame: Result<AnswerFrame, AnswerError>,
-    pub held: Held,
+    pub(crate) held: Held,
 }
 
 /// Why a request closes its connection.
@@ -40,7 +40,7 @@ pub enum AnswerError {
 
 /// The memory and the Fetch turn that a response holds until it is sent.
 #[derive(Default)]
-pub struct Held {
+pub(crate) struct Held {
     _room: Option<Taken>,
     /// For responses that did not get enough memory of their own.
     _request: Option<RequestMemory>,
@@ -50,17 +50,17 @@ pub struct Held {
 }
 
 impl Held {
-    pub fn of_answer(room: Taken, request: Option<RequestMemory>) -> Held {
+    pub(crate) fn of_answer(room: Taken, request: Option<RequestMemory>) -> Held {
         Held { _room: Some(room), _request: request, ..Held::default() }
     }
 
     /// Of a ShareFetch.
-    pub fn of_records(records: Vec<Taken>, request: Option<RequestMemory>) -> Held {
+    pub(crate) fn of_records(records: Vec<Taken>, request: Option<RequestMemory>) -> Held {
         Held { _records: records, _request: request, ..Held::default() }
     }
 
     /// Of a Fetch.
-    pub fn of_fetch(
+    pub(crate) fn of_fetch(
         records: Vec<Taken>,
         turn: FetchTurn,
         room: Option<Taken>,
@@ -139,7 +139,7 @@ impl AnswerFrame {
     }
 
     /// The range of a file, if that is what must be sent next.
-    pub fn next_range(&self) -> Option<FileRange> {
+    pub(crate) fn next_range(&self) -> Option<FileRange> {
         match self {
             AnswerFrame::Plain(_) => None,
             AnswerFrame::Records(bytes, ranges) => ranges.behind(bytes.chunk()),

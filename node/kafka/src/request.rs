@@ -120,15 +120,15 @@ impl ClientRequest {
 
     /// The maximum memory for decoding, in addition to the frame. Records and strings are slices of
     /// the frame.
-    pub fn decoded_bytes(&self) -> usize {
+    pub(crate) fn decoded_bytes(&self) -> usize {
         self.items * REQUEST_ITEM_BYTES
     }
 
-    pub fn is_produce(&self) -> bool {
+    pub(crate) fn is_produce(&self) -> bool {
         self.api.key == ProduceRequest::KEY
     }
 
-    pub fn is_for_controller(&self) -> bool {
+    pub(crate) fn is_for_controller(&self) -> bool {
         self.api.is_for_controller
     }
 

@@ -84,7 +84,7 @@ pub(crate) const fn optional(fields: &'static [Field]) -> Field {
 }
 
 impl Field {
-    pub fn is_in(&self, version: i16) -> bool {
+    pub(crate) fn is_in(&self, version: i16) -> bool {
         (self.from..=self.to).contains(&version)
     }
 
@@ -94,7 +94,7 @@ impl Field {
     }
 
     /// Up to and including this version.
-    pub const fn until(self, version: i16) -> Field {
+    pub(crate) const fn until(self, version: i16) -> Field {
         Field { to: version, ..self }
     }
 }

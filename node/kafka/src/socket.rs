@@ -36,7 +36,7 @@ pub struct Socket<S> {
     stream: RefCell<S>,
     send_file: SendFile<S>,
     /// Each byte that it sends costs processor time.
-    pub is_encrypted: bool,
+    pub(crate) is_encrypted: bool,
 }
 
 impl<S: AsyncWrite + Unpin> Socket<S> {
@@ -44,7 +44,7 @@ impl<S: AsyncWrite + Unpin> Socket<S> {
         Socket { stream: RefCell::new(stream), send_file, is_encrypted }
     }
 
-    pub fn poll_write(
+    pub(crate) fn poll_write(
         &self,
         cx: &mut Context<'_>,
         slices: &[IoSlice<'_>],
@@ -61,7 +61,7 @@ impl<S: AsyncWrite + Unpin> Socket<S> {
     }
 
     /// As [`Socket::poll_write`], for bytes that a range follows at once.
-    pub fn poll_write_prefix(
+    pub(crate) fn poll_write_prefix(
         &self,
         cx: &mut Context<'_>,
         slices: &[IoSlice<'_>],
@@ -72,7 +72,11 @@ impl<S: AsyncWrite + Unpin> Socket<S> {
     }
 
     /// Sends the beginning of a range, and returns its size.
-    pub fn poll_send(&self, cx: &mut Context<'_>, range: &FileRange) -> Poll<io::Result<usize>> {
+    pub(crate) fn poll_send(
+        &self,
+        cx: &mut Context<'_>,
+        range: &FileRange,
+    ) -> Poll<io::Result<usize>> {
         if let Some(sent) =
             ready!((self.send_file)(&mut self.stream.borrow_mut(), cx, Part::Range(range)))?
         {
@@ -84,7 +88,7 @@ impl<S: AsyncWrite + Unpin> Socket<S> {
         self.poll_write(cx, &[IoSlice::new(&bytes)])
     }
 
-    pub fn poll_flush(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+    pub(crate) fn poll_flush(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut *self.stream.borrow_mut()).poll_flush(cx)
     }
 }

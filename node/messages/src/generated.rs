@@ -218,138 +218,138 @@ structure!(AddRaftVoterResponse {
 api!(78, ShareFetchRequest, ShareFetchResponse, 1..=2, 0);
 pub use share_fetch_request::ShareFetchRequest;
 pub mod share_fetch_request {
-use super::*;
-structure!(ShareFetchRequest {
-    group_id with_group_id: Option<GroupId> = None, 0..;
-    member_id with_member_id: Option<StrBytes> = Some(Default::default()), 0..;
-    share_session_epoch with_share_session_epoch: i32 = Default::default(), 0..;
-    max_wait_ms with_max_wait_ms: i32 = Default::default(), 0..;
-    min_bytes with_min_bytes: i32 = Default::default(), 0..;
-    max_bytes with_max_bytes: i32 = 0x7fffffff, 0..;
-    max_records with_max_records: i32 = Default::default(), 1..;
-    batch_size with_batch_size: i32 = Default::default(), 1..;
-    share_acquire_mode with_share_acquire_mode: i8 = 0, 2..;
-    is_renew_ack with_is_renew_ack: bool = false, 2..;
-    topics with_topics: Vec<FetchTopic> = Default::default(), 0..;
-    forgotten_topics_data with_forgotten_topics_data: Vec<ForgottenTopic> = Default::default(), 0..;
-});
-structure!(FetchTopic {
-    topic_id with_topic_id: Uuid = Default::default(), 0..;
-    partitions with_partitions: Vec<FetchPartition> = Default::default(), 0..;
-});
-structure!(FetchPartition {
-    partition_index with_partition_index: i32 = Default::default(), 0..;
-    partition_max_bytes with_partition_max_bytes: i32 = Default::default(), 0..=0;
-    acknowledgement_batches with_acknowledgement_batches: Vec<AcknowledgementBatch> = Default::default(), 0..;
-});
-structure!(AcknowledgementBatch {
-    first_offset with_first_offset: i64 = Default::default(), 0..;
-    last_offset with_last_offset: i64 = Default::default(), 0..;
-    acknowledge_types with_acknowledge_types: Vec<i8> = Default::default(), 0..;
-});
-structure!(ForgottenTopic {
-    topic_id with_topic_id: Uuid = Default::default(), 0..;
-    partitions with_partitions: Vec<i32> = Default::default(), 0..;
-});
+    use super::*;
+    structure!(ShareFetchRequest {
+        group_id with_group_id: Option<GroupId> = None, 0..;
+        member_id with_member_id: Option<StrBytes> = Some(Default::default()), 0..;
+        share_session_epoch with_share_session_epoch: i32 = Default::default(), 0..;
+        max_wait_ms with_max_wait_ms: i32 = Default::default(), 0..;
+        min_bytes with_min_bytes: i32 = Default::default(), 0..;
+        max_bytes with_max_bytes: i32 = 0x7fffffff, 0..;
+        max_records with_max_records: i32 = Default::default(), 1..;
+        batch_size with_batch_size: i32 = Default::default(), 1..;
+        share_acquire_mode with_share_acquire_mode: i8 = 0, 2..;
+        is_renew_ack with_is_renew_ack: bool = false, 2..;
+        topics with_topics: Vec<FetchTopic> = Default::default(), 0..;
+        forgotten_topics_data with_forgotten_topics_data: Vec<ForgottenTopic> = Default::default(), 0..;
+    });
+    structure!(FetchTopic {
+        topic_id with_topic_id: Uuid = Default::default(), 0..;
+        partitions with_partitions: Vec<FetchPartition> = Default::default(), 0..;
+    });
+    structure!(FetchPartition {
+        partition_index with_partition_index: i32 = Default::default(), 0..;
+        partition_max_bytes with_partition_max_bytes: i32 = Default::default(), 0..=0;
+        acknowledgement_batches with_acknowledgement_batches: Vec<AcknowledgementBatch> = Default::default(), 0..;
+    });
+    structure!(AcknowledgementBatch {
+        first_offset with_first_offset: i64 = Default::default(), 0..;
+        last_offset with_last_offset: i64 = Default::default(), 0..;
+        acknowledge_types with_acknowledge_types: Vec<i8> = Default::default(), 0..;
+    });
+    structure!(ForgottenTopic {
+        topic_id with_topic_id: Uuid = Default::default(), 0..;
+        partitions with_partitions: Vec<i32> = Default::default(), 0..;
+    });
 }
 pub use share_fetch_response::ShareFetchResponse;
 pub mod share_fetch_response {
-use super::*;
-structure!(ShareFetchResponse {
-    throttle_time_ms with_throttle_time_ms: i32 = Default::default(), 0..;
-    error_code with_error_code: i16 = Default::default(), 0..;
-    error_message with_error_message: Option<StrBytes> = None, 0..;
-    acquisition_lock_timeout_ms with_acquisition_lock_timeout_ms: i32 = Default::default(), 1..;
-    responses with_responses: Vec<ShareFetchableTopicResponse> = Default::default(), 0..;
-    node_endpoints with_node_endpoints: Vec<NodeEndpoint> = Default::default(), 0..;
-});
-structure!(ShareFetchableTopicResponse {
-    topic_id with_topic_id: Uuid = Default::default(), 0..;
-    partitions with_partitions: Vec<PartitionData> = Default::default(), 0..;
-});
-structure!(PartitionData {
-    partition_index with_partition_index: i32 = Default::default(), 0..;
-    error_code with_error_code: i16 = Default::default(), 0..;
-    error_message with_error_message: Option<StrBytes> = None, 0..;
-    acknowledge_error_code with_acknowledge_error_code: i16 = Default::default(), 0..;
-    acknowledge_error_message with_acknowledge_error_message: Option<StrBytes> = None, 0..;
-    current_leader with_current_leader: LeaderIdAndEpoch = Default::default(), 0..;
-    records with_records: Option<Bytes> = Some(Default::default()), 0..;
-    acquired_records with_acquired_records: Vec<AcquiredRecords> = Default::default(), 0..;
-});
-structure!(LeaderIdAndEpoch {
-    leader_id with_leader_id: i32 = Default::default(), 0..;
-    leader_epoch with_leader_epoch: i32 = Default::default(), 0..;
-});
-structure!(AcquiredRecords {
-    first_offset with_first_offset: i64 = Default::default(), 0..;
-    last_offset with_last_offset: i64 = Default::default(), 0..;
-    delivery_count with_delivery_count: i16 = Default::default(), 0..;
-});
-structure!(NodeEndpoint {
-    node_id with_node_id: BrokerId = Default::default(), 0..;
-    host with_host: StrBytes = Default::default(), 0..;
-    port with_port: i32 = Default::default(), 0..;
-    rack with_rack: Option<StrBytes> = None, 0..;
-});
+    use super::*;
+    structure!(ShareFetchResponse {
+        throttle_time_ms with_throttle_time_ms: i32 = Default::default(), 0..;
+        error_code with_error_code: i16 = Default::default(), 0..;
+        error_message with_error_message: Option<StrBytes> = None, 0..;
+        acquisition_lock_timeout_ms with_acquisition_lock_timeout_ms: i32 = Default::default(), 1..;
+        responses with_responses: Vec<ShareFetchableTopicResponse> = Default::default(), 0..;
+        node_endpoints with_node_endpoints: Vec<NodeEndpoint> = Default::default(), 0..;
+    });
+    structure!(ShareFetchableTopicResponse {
+        topic_id with_topic_id: Uuid = Default::default(), 0..;
+        partitions with_partitions: Vec<PartitionData> = Default::default(), 0..;
+    });
+    structure!(PartitionData {
+        partition_index with_partition_index: i32 = Default::default(), 0..;
+        error_code with_error_code: i16 = Default::default(), 0..;
+        error_message with_error_message: Option<StrBytes> = None, 0..;
+        acknowledge_error_code with_acknowledge_error_code: i16 = Default::default(), 0..;
+        acknowledge_error_message with_acknowledge_error_message: Option<StrBytes> = None, 0..;
+        current_leader with_current_leader: LeaderIdAndEpoch = Default::default(), 0..;
+        records with_records: Option<Bytes> = Some(Default::default()), 0..;
+        acquired_records with_acquired_records: Vec<AcquiredRecords> = Default::default(), 0..;
+    });
+    structure!(LeaderIdAndEpoch {
+        leader_id with_leader_id: i32 = Default::default(), 0..;
+        leader_epoch with_leader_epoch: i32 = Default::default(), 0..;
+    });
+    structure!(AcquiredRecords {
+        first_offset with_first_offset: i64 = Default::default(), 0..;
+        last_offset with_last_offset: i64 = Default::default(), 0..;
+        delivery_count with_delivery_count: i16 = Default::default(), 0..;
+    });
+    structure!(NodeEndpoint {
+        node_id with_node_id: BrokerId = Default::default(), 0..;
+        host with_host: StrBytes = Default::default(), 0..;
+        port with_port: i32 = Default::default(), 0..;
+        rack with_rack: Option<StrBytes> = None, 0..;
+    });
 }
 
 api!(79, ShareAcknowledgeRequest, ShareAcknowledgeResponse, 1..=2, 0);
 pub use share_acknowledge_request::ShareAcknowledgeRequest;
 pub mod share_acknowledge_request {
-use super::*;
-structure!(ShareAcknowledgeRequest {
-    group_id with_group_id: Option<GroupId> = None, 0..;
-    member_id with_member_id: Option<StrBytes> = Some(Default::default()), 0..;
-    share_session_epoch with_share_session_epoch: i32 = Default::default(), 0..;
-    is_renew_ack with_is_renew_ack: bool = false, 2..;
-    topics with_topics: Vec<AcknowledgeTopic> = Default::default(), 0..;
-});
-structure!(AcknowledgeTopic {
-    topic_id with_topic_id: Uuid = Default::default(), 0..;
-    partitions with_partitions: Vec<AcknowledgePartition> = Default::default(), 0..;
-});
-structure!(AcknowledgePartition {
-    partition_index with_partition_index: i32 = Default::default(), 0..;
-    acknowledgement_batches with_acknowledgement_batches: Vec<AcknowledgementBatch> = Default::default(), 0..;
-});
-structure!(AcknowledgementBatch {
-    first_offset with_first_offset: i64 = Default::default(), 0..;
-    last_offset with_last_offset: i64 = Default::default(), 0..;
-    acknowledge_types with_acknowledge_types: Vec<i8> = Default::default(), 0..;
-});
+    use super::*;
+    structure!(ShareAcknowledgeRequest {
+        group_id with_group_id: Option<GroupId> = None, 0..;
+        member_id with_member_id: Option<StrBytes> = Some(Default::default()), 0..;
+        share_session_epoch with_share_session_epoch: i32 = Default::default(), 0..;
+        is_renew_ack with_is_renew_ack: bool = false, 2..;
+        topics with_topics: Vec<AcknowledgeTopic> = Default::default(), 0..;
+    });
+    structure!(AcknowledgeTopic {
+        topic_id with_topic_id: Uuid = Default::default(), 0..;
+        partitions with_partitions: Vec<AcknowledgePartition> = Default::default(), 0..;
+    });
+    structure!(AcknowledgePartition {
+        partition_index with_partition_index: i32 = Default::default(), 0..;
+        acknowledgement_batches with_acknowledgement_batches: Vec<AcknowledgementBatch> = Default::default(), 0..;
+    });
+    structure!(AcknowledgementBatch {
+        first_offset with_first_offset: i64 = Default::default(), 0..;
+        last_offset with_last_offset: i64 = Default::default(), 0..;
+        acknowledge_types with_acknowledge_types: Vec<i8> = Default::default(), 0..;
+    });
 }
 pub use share_acknowledge_response::ShareAcknowledgeResponse;
 pub mod share_acknowledge_response {
-use super::*;
-structure!(ShareAcknowledgeResponse {
-    throttle_time_ms with_throttle_time_ms: i32 = Default::default(), 0..;
-    error_code with_error_code: i16 = Default::default(), 0..;
-    error_message with_error_message: Option<StrBytes> = None, 0..;
-    acquisition_lock_timeout_ms with_acquisition_lock_timeout_ms: i32 = Default::default(), 2..;
-    responses with_responses: Vec<ShareAcknowledgeTopicResponse> = Default::default(), 0..;
-    node_endpoints with_node_endpoints: Vec<NodeEndpoint> = Default::default(), 0..;
-});
-structure!(ShareAcknowledgeTopicResponse {
-    topic_id with_topic_id: Uuid = Default::default(), 0..;
-    partitions with_partitions: Vec<PartitionData> = Default::default(), 0..;
-});
-structure!(PartitionData {
-    partition_index with_partition_index: i32 = Default::default(), 0..;
-    error_code with_error_code: i16 = Default::default(), 0..;
-    error_message with_error_message: Option<StrBytes> = None, 0..;
-    current_leader with_current_leader: LeaderIdAndEpoch = Default::default(), 0..;
-});
-structure!(LeaderIdAndEpoch {
-    leader_id with_leader_id: i32 = Default::default(), 0..;
-    leader_epoch with_leader_epoch: i32 = Default::default(), 0..;
-});
-structure!(NodeEndpoint {
-    node_id with_node_id: BrokerId = Default::default(), 0..;
-    host with_host: StrBytes = Default::default(), 0..;
-    port with_port: i32 = Default::default(), 0..;
-    rack with_rack: Option<StrBytes> = None, 0..;
-});
+    use super::*;
+    structure!(ShareAcknowledgeResponse {
+        throttle_time_ms with_throttle_time_ms: i32 = Default::default(), 0..;
+        error_code with_error_code: i16 = Default::default(), 0..;
+        error_message with_error_message: Option<StrBytes> = None, 0..;
+        acquisition_lock_timeout_ms with_acquisition_lock_timeout_ms: i32 = Default::default(), 2..;
+        responses with_responses: Vec<ShareAcknowledgeTopicResponse> = Default::default(), 0..;
+        node_endpoints with_node_endpoints: Vec<NodeEndpoint> = Default::default(), 0..;
+    });
+    structure!(ShareAcknowledgeTopicResponse {
+        topic_id with_topic_id: Uuid = Default::default(), 0..;
+        partitions with_partitions: Vec<PartitionData> = Default::default(), 0..;
+    });
+    structure!(PartitionData {
+        partition_index with_partition_index: i32 = Default::default(), 0..;
+        error_code with_error_code: i16 = Default::default(), 0..;
+        error_message with_error_message: Option<StrBytes> = None, 0..;
+        current_leader with_current_leader: LeaderIdAndEpoch = Default::default(), 0..;
+    });
+    structure!(LeaderIdAndEpoch {
+        leader_id with_leader_id: i32 = Default::default(), 0..;
+        leader_epoch with_leader_epoch: i32 = Default::default(), 0..;
+    });
+    structure!(NodeEndpoint {
+        node_id with_node_id: BrokerId = Default::default(), 0..;
+        host with_host: StrBytes = Default::default(), 0..;
+        port with_port: i32 = Default::default(), 0..;
+        rack with_rack: Option<StrBytes> = None, 0..;
+    });
 }
 
 api!(90, DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, 0..=1, 0);
@@ -391,193 +391,193 @@ structure!(DescribeShareGroupOffsetsResponsePartition + extension {
 api!(88, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse, 0..=0, 0);
 pub use streams_group_heartbeat_request::StreamsGroupHeartbeatRequest;
 pub mod streams_group_heartbeat_request {
-use super::*;
-structure!(StreamsGroupHeartbeatRequest {
-    group_id with_group_id: GroupId = Default::default(), 0..;
-    member_id with_member_id: StrBytes = Default::default(), 0..;
-    member_epoch with_member_epoch: i32 = Default::default(), 0..;
-    endpoint_information_epoch with_endpoint_information_epoch: i32 = Default::default(), 0..;
-    instance_id with_instance_id: Option<StrBytes> = None, 0..;
-    rack_id with_rack_id: Option<StrBytes> = None, 0..;
-    rebalance_timeout_ms with_rebalance_timeout_ms: i32 = -1, 0..;
-    topology with_topology: Option<Topology> = None, 0..;
-    active_tasks with_active_tasks: Option<Vec<TaskIds>> = None, 0..;
-    standby_tasks with_standby_tasks: Option<Vec<TaskIds>> = None, 0..;
-    warmup_tasks with_warmup_tasks: Option<Vec<TaskIds>> = None, 0..;
-    process_id with_process_id: Option<StrBytes> = None, 0..;
-    user_endpoint with_user_endpoint: Option<Endpoint> = None, 0..;
-    client_tags with_client_tags: Option<Vec<KeyValue>> = None, 0..;
-    task_offsets with_task_offsets: Option<Vec<TaskOffset>> = None, 0..;
-    task_end_offsets with_task_end_offsets: Option<Vec<TaskOffset>> = None, 0..;
-    shutdown_application with_shutdown_application: bool = false, 0..;
-});
-structure!(Topology {
-    epoch with_epoch: i32 = Default::default(), 0..;
-    subtopologies with_subtopologies: Vec<Subtopology> = Default::default(), 0..;
-});
-structure!(Subtopology {
-    subtopology_id with_subtopology_id: StrBytes = Default::default(), 0..;
-    source_topics with_source_topics: Vec<TopicName> = Default::default(), 0..;
-    source_topic_regex with_source_topic_regex: Vec<StrBytes> = Default::default(), 0..;
-    state_changelog_topics with_state_changelog_topics: Vec<TopicInfo> = Default::default(), 0..;
-    repartition_sink_topics with_repartition_sink_topics: Vec<TopicName> = Default::default(), 0..;
-    repartition_source_topics with_repartition_source_topics: Vec<TopicInfo> = Default::default(), 0..;
-    copartition_groups with_copartition_groups: Vec<CopartitionGroup> = Default::default(), 0..;
-});
-structure!(CopartitionGroup {
-    source_topics with_source_topics: Vec<i16> = Default::default(), 0..;
-    source_topic_regex with_source_topic_regex: Vec<i16> = Default::default(), 0..;
-    repartition_source_topics with_repartition_source_topics: Vec<i16> = Default::default(), 0..;
-});
-structure!(KeyValue {
-    key with_key: StrBytes = Default::default(), 0..;
-    value with_value: StrBytes = Default::default(), 0..;
-});
-structure!(TopicInfo {
-    name with_name: TopicName = Default::default(), 0..;
-    partitions with_partitions: i32 = Default::default(), 0..;
-    replication_factor with_replication_factor: i16 = Default::default(), 0..;
-    topic_configs with_topic_configs: Vec<KeyValue> = Default::default(), 0..;
-});
-structure!(Endpoint {
-    host with_host: StrBytes = Default::default(), 0..;
-    port with_port: u16 = Default::default(), 0..;
-});
-structure!(TaskOffset {
-    subtopology_id with_subtopology_id: StrBytes = Default::default(), 0..;
-    partition with_partition: i32 = Default::default(), 0..;
-    offset with_offset: i64 = Default::default(), 0..;
-});
-structure!(TaskIds {
-    subtopology_id with_subtopology_id: StrBytes = Default::default(), 0..;
-    partitions with_partitions: Vec<i32> = Default::default(), 0..;
-});
+    use super::*;
+    structure!(StreamsGroupHeartbeatRequest {
+        group_id with_group_id: GroupId = Default::default(), 0..;
+        member_id with_member_id: StrBytes = Default::default(), 0..;
+        member_epoch with_member_epoch: i32 = Default::default(), 0..;
+        endpoint_information_epoch with_endpoint_information_epoch: i32 = Default::default(), 0..;
+        instance_id with_instance_id: Option<StrBytes> = None, 0..;
+        rack_id with_rack_id: Option<StrBytes> = None, 0..;
+        rebalance_timeout_ms with_rebalance_timeout_ms: i32 = -1, 0..;
+        topology with_topology: Option<Topology> = None, 0..;
+        active_tasks with_active_tasks: Option<Vec<TaskIds>> = None, 0..;
+        standby_tasks with_standby_tasks: Option<Vec<TaskIds>> = None, 0..;
+        warmup_tasks with_warmup_tasks: Option<Vec<TaskIds>> = None, 0..;
+        process_id with_process_id: Option<StrBytes> = None, 0..;
+        user_endpoint with_user_endpoint: Option<Endpoint> = None, 0..;
+        client_tags with_client_tags: Option<Vec<KeyValue>> = None, 0..;
+        task_offsets with_task_offsets: Option<Vec<TaskOffset>> = None, 0..;
+        task_end_offsets with_task_end_offsets: Option<Vec<TaskOffset>> = None, 0..;
+        shutdown_application with_shutdown_application: bool = false, 0..;
+    });
+    structure!(Topology {
+        epoch with_epoch: i32 = Default::default(), 0..;
+        subtopologies with_subtopologies: Vec<Subtopology> = Default::default(), 0..;
+    });
+    structure!(Subtopology {
+        subtopology_id with_subtopology_id: StrBytes = Default::default(), 0..;
+        source_topics with_source_topics: Vec<TopicName> = Default::default(), 0..;
+        source_topic_regex with_source_topic_regex: Vec<StrBytes> = Default::default(), 0..;
+        state_changelog_topics with_state_changelog_topics: Vec<TopicInfo> = Default::default(), 0..;
+        repartition_sink_topics with_repartition_sink_topics: Vec<TopicName> = Default::default(), 0..;
+        repartition_source_topics with_repartition_source_topics: Vec<TopicInfo> = Default::default(), 0..;
+        copartition_groups with_copartition_groups: Vec<CopartitionGroup> = Default::default(), 0..;
+    });
+    structure!(CopartitionGroup {
+        source_topics with_source_topics: Vec<i16> = Default::default(), 0..;
+        source_topic_regex with_source_topic_regex: Vec<i16> = Default::default(), 0..;
+        repartition_source_topics with_repartition_source_topics: Vec<i16> = Default::default(), 0..;
+    });
+    structure!(KeyValue {
+        key with_key: StrBytes = Default::default(), 0..;
+        value with_value: StrBytes = Default::default(), 0..;
+    });
+    structure!(TopicInfo {
+        name with_name: TopicName = Default::default(), 0..;
+        partitions with_partitions: i32 = Default::default(), 0..;
+        replication_factor with_replication_factor: i16 = Default::default(), 0..;
+        topic_configs with_topic_configs: Vec<KeyValue> = Default::default(), 0..;
+    });
+    structure!(Endpoint {
+        host with_host: StrBytes = Default::default(), 0..;
+        port with_port: u16 = Default::default(), 0..;
+    });
+    structure!(TaskOffset {
+        subtopology_id with_subtopology_id: StrBytes = Default::default(), 0..;
+        partition with_partition: i32 = Default::default(), 0..;
+        offset with_offset: i64 = Default::default(), 0..;
+    });
+    structure!(TaskIds {
+        subtopology_id with_subtopology_id: StrBytes = Default::default(), 0..;
+        partitions with_partitions: Vec<i32> = Default::default(), 0..;
+    });
 }
 pub use streams_group_heartbeat_response::StreamsGroupHeartbeatResponse;
 pub mod streams_group_heartbeat_response {
-use super::*;
-structure!(StreamsGroupHeartbeatResponse {
-    throttle_time_ms with_throttle_time_ms: i32 = Default::default(), 0..;
-    error_code with_error_code: i16 = Default::default(), 0..;
-    error_message with_error_message: Option<StrBytes> = None, 0..;
-    member_id with_member_id: StrBytes = Default::default(), 0..;
-    member_epoch with_member_epoch: i32 = Default::default(), 0..;
-    heartbeat_interval_ms with_heartbeat_interval_ms: i32 = Default::default(), 0..;
-    acceptable_recovery_lag with_acceptable_recovery_lag: i32 = Default::default(), 0..;
-    task_offset_interval_ms with_task_offset_interval_ms: i32 = Default::default(), 0..;
-    status with_status: Option<Vec<Status>> = Some(Default::default()), 0..;
-    active_tasks with_active_tasks: Option<Vec<TaskIds>> = None, 0..;
-    standby_tasks with_standby_tasks: Option<Vec<TaskIds>> = None, 0..;
-    warmup_tasks with_warmup_tasks: Option<Vec<TaskIds>> = None, 0..;
-    endpoint_information_epoch with_endpoint_information_epoch: i32 = Default::default(), 0..;
-    partitions_by_user_endpoint with_partitions_by_user_endpoint: Option<Vec<EndpointToPartitions>> = None, 0..;
-});
-structure!(EndpointToPartitions {
-    user_endpoint with_user_endpoint: Endpoint = Default::default(), 0..;
-    active_partitions with_active_partitions: Vec<TopicPartition> = Default::default(), 0..;
-    standby_partitions with_standby_partitions: Vec<TopicPartition> = Default::default(), 0..;
-});
-structure!(Status {
-    status_code with_status_code: i8 = Default::default(), 0..;
-    status_detail with_status_detail: StrBytes = Default::default(), 0..;
-});
-structure!(TopicPartition {
-    topic with_topic: TopicName = Default::default(), 0..;
-    partitions with_partitions: Vec<i32> = Default::default(), 0..;
-});
-structure!(TaskIds {
-    subtopology_id with_subtopology_id: StrBytes = Default::default(), 0..;
-    partitions with_partitions: Vec<i32> = Default::default(), 0..;
-});
-structure!(Endpoint {
-    host with_host: StrBytes = Default::default(), 0..;
-    port with_port: u16 = Default::default(), 0..;
-});
+    use super::*;
+    structure!(StreamsGroupHeartbeatResponse {
+        throttle_time_ms with_throttle_time_ms: i32 = Default::default(), 0..;
+        error_code with_error_code: i16 = Default::default(), 0..;
+        error_message with_error_message: Option<StrBytes> = None, 0..;
+        member_id with_member_id: StrBytes = Default::default(), 0..;
+        member_epoch with_member_epoch: i32 = Default::default(), 0..;
+        heartbeat_interval_ms with_heartbeat_interval_ms: i32 = Default::default(), 0..;
+        acceptable_recovery_lag with_acceptable_recovery_lag: i32 = Default::default(), 0..;
+        task_offset_interval_ms with_task_offset_interval_ms: i32 = Default::default(), 0..;
+        status with_status: Option<Vec<Status>> = Some(Default::default()), 0..;
+        active_tasks with_active_tasks: Option<Vec<TaskIds>> = None, 0..;
+        standby_tasks with_standby_tasks: Option<Vec<TaskIds>> = None, 0..;
+        warmup_tasks with_warmup_tasks: Option<Vec<TaskIds>> = None, 0..;
+        endpoint_information_epoch with_endpoint_information_epoch: i32 = Default::default(), 0..;
+        partitions_by_user_endpoint with_partitions_by_user_endpoint: Option<Vec<EndpointToPartitions>> = None, 0..;
+    });
+    structure!(EndpointToPartitions {
+        user_endpoint with_user_endpoint: Endpoint = Default::default(), 0..;
+        active_partitions with_active_partitions: Vec<TopicPartition> = Default::default(), 0..;
+        standby_partitions with_standby_partitions: Vec<TopicPartition> = Default::default(), 0..;
+    });
+    structure!(Status {
+        status_code with_status_code: i8 = Default::default(), 0..;
+        status_detail with_status_detail: StrBytes = Default::default(), 0..;
+    });
+    structure!(TopicPartition {
+        topic with_topic: TopicName = Default::default(), 0..;
+        partitions with_partitions: Vec<i32> = Default::default(), 0..;
+    });
+    structure!(TaskIds {
+        subtopology_id with_subtopology_id: StrBytes = Default::default(), 0..;
+        partitions with_partitions: Vec<i32> = Default::default(), 0..;
+    });
+    structure!(Endpoint {
+        host with_host: StrBytes = Default::default(), 0..;
+        port with_port: u16 = Default::default(), 0..;
+    });
 }
 
 api!(89, StreamsGroupDescribeRequest, StreamsGroupDescribeResponse, 0..=0, 0);
 pub use streams_group_describe_request::StreamsGroupDescribeRequest;
-pub mod streams_group_describe_request {
-use super::*;
-structure!(StreamsGroupDescribeRequest {
-    group_ids with_group_ids: Vec<GroupId> = Default::default(), 0..;
-    include_authorized_operations with_include_authorized_operations: bool = Default::default(), 0..;
-});
+pub(crate) mod streams_group_describe_request {
+    use super::*;
+    structure!(StreamsGroupDescribeRequest {
+        group_ids with_group_ids: Vec<GroupId> = Default::default(), 0..;
+        include_authorized_operations with_include_authorized_operations: bool = Default::default(), 0..;
+    });
 }
 pub use streams_group_describe_response::StreamsGroupDescribeResponse;
 pub mod streams_group_describe_response {
-use super::*;
-structure!(StreamsGroupDescribeResponse {
-    throttle_time_ms with_throttle_time_ms: i32 = Default::default(), 0..;
-    groups with_groups: Vec<DescribedGroup> = Default::default(), 0..;
-});
-structure!(DescribedGroup {
-    error_code with_error_code: i16 = Default::default(), 0..;
-    error_message with_error_message: Option<StrBytes> = None, 0..;
-    group_id with_group_id: GroupId = Default::default(), 0..;
-    group_state with_group_state: StrBytes = Default::default(), 0..;
-    group_epoch with_group_epoch: i32 = Default::default(), 0..;
-    assignment_epoch with_assignment_epoch: i32 = Default::default(), 0..;
-    topology with_topology: Option<Topology> = None, 0..;
-    members with_members: Vec<Member> = Default::default(), 0..;
-    authorized_operations with_authorized_operations: i32 = -2147483648, 0..;
-});
-structure!(Topology {
-    epoch with_epoch: i32 = Default::default(), 0..;
-    subtopologies with_subtopologies: Option<Vec<Subtopology>> = None, 0..;
-});
-structure!(Subtopology {
-    subtopology_id with_subtopology_id: StrBytes = Default::default(), 0..;
-    source_topics with_source_topics: Vec<TopicName> = Default::default(), 0..;
-    repartition_sink_topics with_repartition_sink_topics: Vec<TopicName> = Default::default(), 0..;
-    state_changelog_topics with_state_changelog_topics: Vec<TopicInfo> = Default::default(), 0..;
-    repartition_source_topics with_repartition_source_topics: Vec<TopicInfo> = Default::default(), 0..;
-});
-structure!(Member {
-    member_id with_member_id: StrBytes = Default::default(), 0..;
-    member_epoch with_member_epoch: i32 = Default::default(), 0..;
-    instance_id with_instance_id: Option<StrBytes> = None, 0..;
-    rack_id with_rack_id: Option<StrBytes> = None, 0..;
-    client_id with_client_id: StrBytes = Default::default(), 0..;
-    client_host with_client_host: StrBytes = Default::default(), 0..;
-    topology_epoch with_topology_epoch: i32 = Default::default(), 0..;
-    process_id with_process_id: StrBytes = Default::default(), 0..;
-    user_endpoint with_user_endpoint: Option<Endpoint> = None, 0..;
-    client_tags with_client_tags: Vec<KeyValue> = Default::default(), 0..;
-    task_offsets with_task_offsets: Vec<TaskOffset> = Default::default(), 0..;
-    task_end_offsets with_task_end_offsets: Vec<TaskOffset> = Default::default(), 0..;
-    assignment with_assignment: Assignment = Default::default(), 0..;
-    target_assignment with_target_assignment: Assignment = Default::default(), 0..;
-    is_classic with_is_classic: bool = Default::default(), 0..;
-});
-structure!(Endpoint {
-    host with_host: StrBytes = Default::default(), 0..;
-    port with_port: u16 = Default::default(), 0..;
-});
-structure!(TaskOffset {
-    subtopology_id with_subtopology_id: StrBytes = Default::default(), 0..;
-    partition with_partition: i32 = Default::default(), 0..;
-    offset with_offset: i64 = Default::default(), 0..;
-});
-structure!(Assignment {
-    active_tasks with_active_tasks: Vec<TaskIds> = Default::default(), 0..;
-    standby_tasks with_standby_tasks: Vec<TaskIds> = Default::default(), 0..;
-    warmup_tasks with_warmup_tasks: Vec<TaskIds> = Default::default(), 0..;
-});
-structure!(TaskIds {
-    subtopology_id with_subtopology_id: StrBytes = Default::default(), 0..;
-    partitions with_partitions: Vec<i32> = Default::default(), 0..;
-});
-structure!(KeyValue {
-    key with_key: StrBytes = Default::default(), 0..;
-    value with_value: StrBytes = Default::default(), 0..;
-});
-structure!(TopicInfo {
-    name with_name: TopicName = Default::default(), 0..;
-    partitions with_partitions: i32 = Default::default(), 0..;
-    replication_factor with_replication_factor: i16 = Default::default(), 0..;
-    topic_configs with_topic_configs: Vec<KeyValue> = Default::default(), 0..;
-});
+    use super::*;
+    structure!(StreamsGroupDescribeResponse {
+        throttle_time_ms with_throttle_time_ms: i32 = Default::default(), 0..;
+        groups with_groups: Vec<DescribedGroup> = Default::default(), 0..;
+    });
+    structure!(DescribedGroup {
+        error_code with_error_code: i16 = Default::default(), 0..;
+        error_message with_error_message: Option<StrBytes> = None, 0..;
+        group_id with_group_id: GroupId = Default::default(), 0..;
+        group_state with_group_state: StrBytes = Default::default(), 0..;
+        group_epoch with_group_epoch: i32 = Default::default(), 0..;
+        assignment_epoch with_assignment_epoch: i32 = Default::default(), 0..;
+        topology with_topology: Option<Topology> = None, 0..;
+        members with_members: Vec<Member> = Default::default(), 0..;
+        authorized_operations with_authorized_operations: i32 = -2147483648, 0..;
+    });
+    structure!(Topology {
+        epoch with_epoch: i32 = Default::default(), 0..;
+        subtopologies with_subtopologies: Option<Vec<Subtopology>> = None, 0..;
+    });
+    structure!(Subtopology {
+        subtopology_id with_subtopology_id: StrBytes = Default::default(), 0..;
+        source_topics with_source_topics: Vec<TopicName> = Default::default(), 0..;
+        repartition_sink_topics with_repartition_sink_topics: Vec<TopicName> = Default::default(), 0..;
+        state_changelog_topics with_state_changelog_topics: Vec<TopicInfo> = Default::default(), 0..;
+        repartition_source_topics with_repartition_source_topics: Vec<TopicInfo> = Default::default(), 0..;
+    });
+    structure!(Member {
+        member_id with_member_id: StrBytes = Default::default(), 0..;
+        member_epoch with_member_epoch: i32 = Default::default(), 0..;
+        instance_id with_instance_id: Option<StrBytes> = None, 0..;
+        rack_id with_rack_id: Option<StrBytes> = None, 0..;
+        client_id with_client_id: StrBytes = Default::default(), 0..;
+        client_host with_client_host: StrBytes = Default::default(), 0..;
+        topology_epoch with_topology_epoch: i32 = Default::default(), 0..;
+        process_id with_process_id: StrBytes = Default::default(), 0..;
+        user_endpoint with_user_endpoint: Option<Endpoint> = None, 0..;
+        client_tags with_client_tags: Vec<KeyValue> = Default::default(), 0..;
+        task_offsets with_task_offsets: Vec<TaskOffset> = Default::default(), 0..;
+        task_end_offsets with_task_end_offsets: Vec<TaskOffset> = Default::default(), 0..;
+        assignment with_assignment: Assignment = Default::default(), 0..;
+        target_assignment with_target_assignment: Assignment = Default::default(), 0..;
+        is_classic with_is_classic: bool = Default::default(), 0..;
+    });
+    structure!(Endpoint {
+        host with_host: StrBytes = Default::default(), 0..;
+        port with_port: u16 = Default::default(), 0..;
+    });
+    structure!(TaskOffset {
+        subtopology_id with_subtopology_id: StrBytes = Default::default(), 0..;
+        partition with_partition: i32 = Default::default(), 0..;
+        offset with_offset: i64 = Default::default(), 0..;
+    });
+    structure!(Assignment {
+        active_tasks with_active_tasks: Vec<TaskIds> = Default::default(), 0..;
+        standby_tasks with_standby_tasks: Vec<TaskIds> = Default::default(), 0..;
+        warmup_tasks with_warmup_tasks: Vec<TaskIds> = Default::default(), 0..;
+    });
+    structure!(TaskIds {
+        subtopology_id with_subtopology_id: StrBytes = Default::default(), 0..;
+        partitions with_partitions: Vec<i32> = Default::default(), 0..;
+    });
+    structure!(KeyValue {
+        key with_key: StrBytes = Default::default(), 0..;
+        value with_value: StrBytes = Default::default(), 0..;
+    });
+    structure!(TopicInfo {
+        name with_name: TopicName = Default::default(), 0..;
+        partitions with_partitions: i32 = Default::default(), 0..;
+        replication_factor with_replication_factor: i16 = Default::default(), 0..;
+        topic_configs with_topic_configs: Vec<KeyValue> = Default::default(), 0..;
+    });
 }
 
 api!(19, CreateTopicsRequest, CreateTopicsResponse, 2..=7, 5);

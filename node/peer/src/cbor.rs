@@ -71,7 +71,7 @@ fn parse(bytes: &[u8]) -> Result<Items<'_>, CborError> {
 
 /// The same as a tokio-serde format, for framed transports.
 #[derive(Clone, Copy, Default, Debug)]
-pub struct Cbor;
+pub(crate) struct Cbor;
 
 impl<T: Serialize> tokio_serde::Serializer<T> for Cbor {
     type Error = CborError;

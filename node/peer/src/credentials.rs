@@ -56,7 +56,7 @@ impl Credentials {
     }
 
     /// Whether nodes without certificates are accepted, too.
-    pub fn are_optional(&self) -> bool {
+    pub(crate) fn are_optional(&self) -> bool {
         self.0.plain.is_some()
     }
 

@@ -88,7 +88,7 @@ const KINDS: [FrameKind; 22] = [
 
 impl FrameKind {
     /// The newest version of this kind's body that this release supports. The first is 1.
-    pub fn newest(self) -> u8 {
+    pub(crate) fn newest(self) -> u8 {
         1
     }
 

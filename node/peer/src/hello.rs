@@ -47,7 +47,7 @@ impl Hello {
     }
 
     /// The highest format level of the sender's release.
-    pub fn newest(&self) -> FormatLevel {
+    pub(crate) fn newest(&self) -> FormatLevel {
         FormatLevel(self.versions.1.into())
     }
 

@@ -18,7 +18,7 @@ use kraft_records::{BatchError, RecordBatch, Records, values};
 const VERSION: u8 = 0;
 
 /// The highest metadata.version whose records this release supports (Kafka's numbering, 4.0-IV3).
-pub const NEWEST_METADATA_VERSION: i16 = 25;
+pub(crate) const NEWEST_METADATA_VERSION: i16 = 25;
 
 /// Why bytes are not a metadata record that this release can replay.
 #[derive(Debug, thiserror::Error)]

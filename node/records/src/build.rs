@@ -190,7 +190,7 @@ impl Records {
 }
 
 /// The size of a batch with a marker.
-pub const MARKER_BATCH: usize = HEADER + marker::SIZE;
+pub(crate) const MARKER_BATCH: usize = HEADER + marker::SIZE;
 /// Apache Kafka's compaction stores a delete horizon as a marker's base timestamp, so its record gets a long delta.
 pub const LONGEST_MARKER_BATCH: usize = MARKER_BATCH + 9;
 

@@ -26,8 +26,7 @@ mod view;
 
 pub use batch::{BatchError, HEADER, LENGTH_END, RecordBatch, Records, STAMP};
 pub use build::{
-    BatchBuilder, Identity, LONGEST_MARKER_BATCH, MARKER_BATCH, NewRecord, SealedBatch,
-    marker_batch,
+    BatchBuilder, Identity, LONGEST_MARKER_BATCH, NewRecord, SealedBatch, marker_batch,
 };
 pub use codec::{Codec, Compression, InflateError, UnknownCodec};
 pub use inspect::{Fault, Inspection, Reason, RecordRules, Refused};

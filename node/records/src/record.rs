@@ -72,7 +72,7 @@ impl<'a> Fields<'a> {
 impl<'a> Record<'a> {
     /// Whether the headers are valid: as many as declared, each with a key, and nothing after them.
     #[inline]
-    pub fn headers_fit(&self) -> bool {
+    pub(crate) fn headers_fit(&self) -> bool {
         let Headers { count, bytes } = self.headers;
         if count == 0 {
             return bytes.is_empty();

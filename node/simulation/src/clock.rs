@@ -23,12 +23,12 @@ pub fn start(seed: u64) {
     NOW.store(START, Relaxed);
 }
 
-pub fn advance(time: Duration) {
+pub(crate) fn advance(time: Duration) {
     NOW.fetch_add(time.as_nanos() as u64, Relaxed);
 }
 
 /// Runs `work` on a computer whose wall clock is ahead by `error_ms`. Monotonic clocks are always right.
-pub fn with_error<T>(error_ms: i64, work: impl FnOnce() -> T) -> T {
+pub(crate) fn with_error<T>(error_ms: i64, work: impl FnOnce() -> T) -> T {
     ERROR.store(error_ms * 1_000_000, Relaxed);
     let result = work();
     ERROR.store(0, Relaxed);
@@ -43,7 +43,7 @@ pub fn elapsed() -> Duration {
 /// # Safety
 /// As for the function of the C library.
 #[unsafe(no_mangle)]
-pub unsafe extern "C" fn clock_gettime(
+pub(crate) unsafe extern "C" fn clock_gettime(
     clock: libc::clockid_t,
     time: *mut libc::timespec,
 ) -> libc::c_int {
@@ -66,7 +66,7 @@ pub unsafe extern "C" fn clock_gettime(
 /// # Safety
 /// As for the function of the C library.
 #[unsafe(no_mangle)]
-pub unsafe extern "C" fn getrandom(
+pub(crate) unsafe extern "C" fn getrandom(
     buffer: *mut libc::c_void,
     length: libc::size_t,
     flags: libc::c_uint,
@@ -87,7 +87,7 @@ pub unsafe extern "C" fn getrandom(
 /// # Safety
 /// As for the function of the C library.
 #[unsafe(no_mangle)]
-pub unsafe extern "C" fn clock_nanosleep(
+pub(crate) unsafe extern "C" fn clock_nanosleep(
     clock: libc::clockid_t,
     flags: libc::c_int,
     time: *const libc::timespec,

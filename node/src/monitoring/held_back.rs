@@ -38,7 +38,7 @@ const LONG_MS: i64 = 30_000;
 const QUESTIONS: usize = 32;
 
 /// Looks for such transactions as long as the broker runs.
-pub struct HeldBack {
+pub(crate) struct HeldBack {
     transactions: TransactionCoordinators,
     partitions: Partitions,
     images: watch::Receiver<Arc<Image>>,
@@ -74,7 +74,7 @@ struct Stuck {
 }
 
 impl HeldBack {
-    pub fn new(
+    pub(crate) fn new(
         transactions: TransactionCoordinators,
         partitions: Partitions,
         images: watch::Receiver<Arc<Image>>,
@@ -83,7 +83,7 @@ impl HeldBack {
         HeldBack { transactions, partitions, images, max_timeout_ms, seen: Mutex::default() }
     }
 
-    pub async fn watch(self: Arc<HeldBack>) {
+    pub(crate) async fn watch(self: Arc<HeldBack>) {
         loop {
             tokio::time::sleep(LOOK).await;
             // Without this topic there has never been a transaction.
@@ -139,7 +139,7 @@ impl HeldBack {
     }
 
     /// The metrics in OpenMetrics' text format.
-    pub fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         self.seen().text(|partition| self.name(partition))
     }
 

@@ -29,7 +29,7 @@ use tokio::time::timeout;
 use crate::monitoring::samples::{escaped, header};
 
 /// The committed offsets and lags of the groups that this broker coordinates.
-pub struct GroupLags {
+pub(crate) struct GroupLags {
     pub groups: GroupCoordinators,
     pub partitions: Partitions,
     pub images: watch::Receiver<Arc<Image>>,
@@ -41,7 +41,7 @@ pub struct GroupLags {
 impl GroupLags {
     /// The metrics in OpenMetrics' text format. One collection runs at a time, and scrapes at the
     /// same time share it.
-    pub async fn text(&self) -> Bytes {
+    pub(crate) async fn text(&self) -> Bytes {
         let mut last = self.last.lock().await;
         if let Some((at, text)) = &*last
             && at.elapsed() < METRICS_REUSE

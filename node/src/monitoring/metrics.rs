@@ -27,11 +27,11 @@ use crate::monitoring::partitions::{register_cluster, register_partitions};
 pub(crate) use endpoint::serve;
 
 /// Called when a node is healthy for the first time.
-pub type OnReady = Box<dyn FnOnce() + Send>;
+pub(crate) type OnReady = Box<dyn FnOnce() + Send>;
 
 /// The metrics of one process. Their descriptions are in `Metrics::registry`.
 #[derive(Default)]
-pub struct Metrics {
+pub(crate) struct Metrics {
     pub quorum_epoch: Gauge,
     pub quorum_leader: Gauge,
     pub active_controller: Gauge,
@@ -65,7 +65,7 @@ pub struct Metrics {
 
 impl Metrics {
     /// The metrics of a node with these roles.
-    pub fn new(roles: Roles, on_ready: OnReady) -> Metrics {
+    pub(crate) fn new(roles: Roles, on_ready: OnReady) -> Metrics {
         Metrics {
             is_controller: AtomicBool::new(roles.controller),
             is_broker: AtomicBool::new(roles.broker),
@@ -74,7 +74,7 @@ impl Metrics {
         }
     }
 
-    pub fn replayed(&self, image: &Image) {
+    pub(crate) fn replayed(&self, image: &Image) {
         self.metadata_offset.set(image.end.0);
         self.topics.set(image.topics.len() as i64);
         self.brokers_registered.set(image.brokers.len() as i64);
@@ -82,12 +82,12 @@ impl Metrics {
         *self.image.lock().unwrap_or_else(PoisonError::into_inner) = image.clone();
     }
 
-    pub fn leader_known(&self, known: bool) {
+    pub(crate) fn leader_known(&self, known: bool) {
         self.controller_knows_leader.store(known, Ordering::Relaxed);
         self.report_ready();
     }
 
-    pub fn serving(&self, serves: bool) {
+    pub(crate) fn serving(&self, serves: bool) {
         self.broker_serves.store(serves, Ordering::Relaxed);
         self.report_ready();
     }
@@ -102,7 +102,7 @@ impl Metrics {
     }
 
     /// A broker is healthy while it is unfenced, a controller while it knows the quorum's leader.
-    pub fn is_healthy(&self) -> bool {
+    pub(crate) fn is_healthy(&self) -> bool {
         let broker =
             !self.is_broker.load(Ordering::Relaxed) || self.broker_serves.load(Ordering::Relaxed);
         let controller = !self.is_controller.load(Ordering::Relaxed)
@@ -111,7 +111,7 @@ impl Metrics {
     }
 
     /// Adds the check behind `/settled`.
-    pub fn of_cluster(&self, settled: Settled) {
+    pub(crate) fn of_cluster(&self, settled: Settled) {
         // Set once, at start.
         let _ = self.settled.set(settled);
     }
@@ -126,30 +126,30 @@ impl Metrics {
     }
 
     /// Sets when the certificate of a listener expires.
-    pub fn certificate(&self, place: &str, ends: SystemTime) {
+    pub(crate) fn certificate(&self, place: &str, ends: SystemTime) {
         let mut certificates = self.certificates.lock().unwrap_or_else(PoisonError::into_inner);
         certificates.insert(place.to_owned(), ends);
     }
 
     /// Adds the metrics of the broker's shards.
-    pub fn of_partitions(&self, partitions: Arc<shard::Metrics>) {
+    pub(crate) fn of_partitions(&self, partitions: Arc<shard::Metrics>) {
         // Set once, at start.
         let _ = self.partitions.set(partitions);
     }
 
     /// Adds the metrics of the broker's clients. Returns where their requests are counted.
-    pub fn of_clients(&self, connections: Connections) -> RequestMetrics {
+    pub(crate) fn of_clients(&self, connections: Connections) -> RequestMetrics {
         self.clients.get_or_init(|| (connections, RequestMetrics::default())).1.clone()
     }
 
     /// Adds the lags of the groups that the broker coordinates.
-    pub fn of_groups(&self, lags: GroupLags) {
+    pub(crate) fn of_groups(&self, lags: GroupLags) {
         // Set once, at start.
         let _ = self.lags.set(lags);
     }
 
     /// Adds the transactions that hold consumers back.
-    pub fn of_transactions(&self, held_back: Arc<HeldBack>) {
+    pub(crate) fn of_transactions(&self, held_back: Arc<HeldBack>) {
         // Set once, at start.
         let _ = self.held_back.set(held_back);
     }

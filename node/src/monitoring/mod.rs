@@ -1,8 +1,8 @@
 //! What a node tells its operators: metrics, probes and warnings. No decision depends on it.
 
-pub mod held_back;
-pub mod hosts;
-pub mod lag;
-pub mod metrics;
+pub(crate) mod held_back;
+pub(crate) mod hosts;
+pub(crate) mod lag;
+pub(crate) mod metrics;
 mod partitions;
 mod samples;

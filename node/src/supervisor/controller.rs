@@ -63,7 +63,7 @@ impl Actor for ControllerSupervisor {
 /// the quorum's leader resigns.
 #[derive(Message)]
 #[rtype(result = "()")]
-pub struct Resign;
+pub(crate) struct Resign;
 
 impl Handler<Resign> for ControllerSupervisor {
     type Result = ResponseFuture<()>;

@@ -108,14 +108,14 @@ impl Identity {
     }
 
     /// The cluster's id as it was written when the directories were formatted.
-    pub fn cluster_name(&self) -> String {
+    pub(crate) fn cluster_name(&self) -> String {
         let mut directories = self.directories.iter();
         let name = directories.find_map(|at| read_cluster_name(at.path(), self.cluster));
         name.unwrap_or_else(|| self.cluster.to_string())
     }
 
     /// The process to which a trace belongs.
-    pub fn origin(&self) -> Origin {
+    pub(crate) fn origin(&self) -> Origin {
         Origin { node: self.me.id, incarnation: self.incarnation, cluster: self.cluster }
     }
 
@@ -124,7 +124,7 @@ impl Identity {
         &self.directories[..self.log_dirs]
     }
 
-    pub fn data_ids(&self) -> Vec<DirectoryId> {
+    pub(crate) fn data_ids(&self) -> Vec<DirectoryId> {
         self.data().iter().map(|directory| directory.properties.directory).collect()
     }
 
@@ -143,13 +143,13 @@ impl Identity {
     }
 
     /// An earlier process that may have been registered with a later epoch than [`Identity::previous_epoch`].
-    pub fn unfinished(&self) -> Option<Incarnation> {
+    pub(crate) fn unfinished(&self) -> Option<Incarnation> {
         let mut processes = self.data().iter().map(|directory| directory.unfinished);
         processes.next()?.filter(|first| processes.all(|other| other == Some(*first)))
     }
 
     /// Stores that this process is about to report `previous` as the epoch since which nothing is lost.
-    pub fn registers(&self, previous: BrokerEpoch) -> Result<(), StorageError> {
+    pub(crate) fn registers(&self, previous: BrokerEpoch) -> Result<(), StorageError> {
         if self.has_failed {
             return Ok(());
         }
@@ -167,7 +167,7 @@ impl Identity {
 
     /// A write has failed, and the kernel may have dropped the data. From now on no kill counts as
     /// harmless, and no stop as clean.
-    pub fn storage_failed(&mut self) -> Result<(), StorageError> {
+    pub(crate) fn storage_failed(&mut self) -> Result<(), StorageError> {
         self.has_failed = true;
         // One directory is enough for the next process, and the broken one may refuse this, too.
         let results: Vec<_> = self.data().iter().map(LogDirectory::failed).collect();

@@ -37,7 +37,6 @@ mod watchdog;
 mod workers;
 
 pub use identity::{Identity, IdentityError};
-pub use node::NodeSupervisor;
 pub use run::live;
 pub use watchdog::Threads;
 pub use workers::{Worker, simulate};

@@ -51,7 +51,7 @@ use crate::routing::quorum::{BrokerAddress, QuorumListener};
 const FAREWELL: Duration = Duration::from_millis(50);
 
 /// Owns all parts of the process.
-pub struct NodeSupervisor {
+pub(crate) struct NodeSupervisor {
     broker: Supervised,
     controller: Option<Addr<ControllerSupervisor>>,
     /// A controller's directories, which stay locked. A broker's belong to its supervisor.
@@ -64,7 +64,7 @@ pub struct NodeSupervisor {
 type Supervised = Arc<OnceLock<Addr<BrokerSupervisor>>>;
 
 /// A broker that has not opened its logs yet.
-pub struct Broker {
+pub(crate) struct Broker {
     parts: Parts,
     images: watch::Receiver<Arc<Image>>,
     leader: watch::Receiver<Option<NodeId>>,
@@ -76,7 +76,7 @@ pub struct Broker {
 
 impl Broker {
     /// Opens the logs. After a kill this includes reading their last segments.
-    pub async fn start_up(self, threads: &Threads) -> Result<(), NodeError> {
+    pub(crate) async fn start_up(self, threads: &Threads) -> Result<(), NodeError> {
         let Broker { parts, mut images, leader, news, address, siblings } = self;
         if parts.identity.level() < FormatLevel::OLDEST && parts.metadata_end > Offset::ZERO {
             super::raise::wait(&mut images).await;
@@ -98,7 +98,7 @@ impl Broker {
 impl NodeSupervisor {
     /// Starts the parts of a node in the order of their dependencies, except the broker, because
     /// the quorum must not wait for it.
-    pub async fn start_up(
+    pub(crate) async fn start_up(
         config: Arc<NodeConfig>,
         identity: Identity,
         descriptors: Descriptors,
@@ -331,7 +331,7 @@ impl Actor for NodeSupervisor {
 /// SIGTERM: an orderly stop.
 #[derive(Message)]
 #[rtype(result = "()")]
-pub struct ShutDown;
+pub(crate) struct ShutDown;
 
 impl Handler<ShutDown> for NodeSupervisor {
     type Result = ();

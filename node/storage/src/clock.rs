@@ -8,7 +8,7 @@ pub fn now_ms() -> i64 {
 }
 
 /// Milliseconds from the Unix epoch to `time`; 0 for earlier times.
-pub fn unix_ms(time: SystemTime) -> i64 {
+pub(crate) fn unix_ms(time: SystemTime) -> i64 {
     let since = time.duration_since(UNIX_EPOCH).unwrap_or_default();
     i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
 }

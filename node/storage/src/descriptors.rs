@@ -117,7 +117,7 @@ pub fn retry_for_descriptor<T>(mut open: impl FnMut() -> io::Result<T>) -> io::R
 }
 
 /// Whether an operation failed because the process or the computer has no free descriptor.
-pub fn is_out_of_descriptors(error: &io::Error) -> bool {
+pub(crate) fn is_out_of_descriptors(error: &io::Error) -> bool {
     matches!(Errno::from_io_error(error), Some(Errno::MFILE | Errno::NFILE))
 }
 

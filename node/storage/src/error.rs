@@ -125,7 +125,7 @@ pub(crate) fn is_damage(error: &io::Error) -> bool {
 }
 
 /// ENOSPC, an exceeded quota, or a file of the largest possible size.
-pub fn is_disk_full(error: &io::Error) -> bool {
+pub(crate) fn is_disk_full(error: &io::Error) -> bool {
     use io::ErrorKind::{FileTooLarge, QuotaExceeded, StorageFull};
     matches!(error.kind(), StorageFull | QuotaExceeded | FileTooLarge)
 }

@@ -62,11 +62,13 @@ pub use directory::{
     is_intact, name_cluster, read_cluster_name, read_meta, restore_meta, set_quorum_epoch,
     write_empty_checkpoints,
 };
-pub use disk::dir_suffix::{DirSuffix, count_strays, was_partition};
+pub(crate) use disk::dir_suffix::was_partition;
+pub use disk::dir_suffix::{DirSuffix, count_strays};
 pub use disk::free_space::{ensure_free_space, file_system_size, keep_ballast};
 pub use disk::log_path::LogPath;
 pub use disk::open_files::OpenFiles;
-pub use error::{StorageError, advice, causes, explain, is_disk_full};
+pub(crate) use error::is_disk_full;
+pub use error::{StorageError, advice, causes, explain};
 pub use kraft_records::{BatchError, RecordBatch, Records};
 pub use limits::SEGMENTS_AT_ONCE;
 pub use log::jobs::{DeleteJob, FlushJob, Flushed};
@@ -82,7 +84,7 @@ pub use metadata_log::{
     read_commit_point,
 };
 pub use partition::PartitionLog;
-pub use quorum::snapshot::{SNAPSHOT_CHUNK, SnapshotReader, SnapshotWriter, Snapshots};
+pub use quorum::snapshot::{SnapshotReader, SnapshotWriter, Snapshots};
 pub use quorum::state::{read_quorum_state, write_quorum_state};
 pub use quorum::voters::{VoterEndpoint, VoterNode, decode as decode_voters};
 pub use read::file_range::FileRange;
@@ -95,5 +97,5 @@ pub use state_files::checkpoint::{Checkpoint, PartitionOffsets};
 pub use state_files::durable::{read_if_there, replace_file, sync_parent};
 pub use state_files::level::{raise_level, read_level};
 pub use state_files::topic_file::read_topic;
-pub use state_files::truncation_notes::DeleteTruncationNotes;
+pub(crate) use state_files::truncation_notes::DeleteTruncationNotes;
 pub use view::{BatchView, DataView, Depth, MetadataBatch, MetadataView, Stop, find_replica};

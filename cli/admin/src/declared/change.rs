@@ -62,7 +62,7 @@ impl Change {
     }
 
     /// Whether it takes away something that the files lack. Only `--delete` makes such changes.
-    pub fn is_deletion(&self) -> bool {
+    pub(crate) fn is_deletion(&self) -> bool {
         self.action() == "delete"
             || matches!(self, Change::Settings { changes, .. } if has_reset(changes))
     }

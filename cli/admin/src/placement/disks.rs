@@ -98,7 +98,7 @@ impl Disks {
             .next("try again when it responds or is fenced ('kraft brokers list'); if it is only slow, raise --timeout-ms"))
     }
 
-    pub fn warn_of_silent(&self) {
+    pub(crate) fn warn_of_silent(&self) {
         if let Some(why) = self.silent.values().next() {
             let brokers = list(self.silent.keys());
             notice(&visible(&format!("warning: the sizes on broker {brokers} are unknown: {why}")));

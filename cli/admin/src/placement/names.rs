@@ -37,7 +37,7 @@ impl Selector {
     }
 
     /// A topic of the name `orders-0` comes first.
-    pub fn among(&self, is_topic: impl Fn(&str) -> bool) -> Selector {
+    pub(crate) fn among(&self, is_topic: impl Fn(&str) -> bool) -> Selector {
         self.as_partition()
             .filter(|it| !is_topic(&self.topic) && is_topic(&it.topic))
             .unwrap_or(self.clone())

@@ -76,7 +76,7 @@ impl Step {
     }
 
     /// Whether more changes than the order of the replicas, or the leader.
-    pub fn moves_replicas(&self) -> bool {
+    pub(crate) fn moves_replicas(&self) -> bool {
         self.replicas.len() != self.from.len() || self.added().next().is_some()
     }
 }

@@ -66,19 +66,19 @@ impl Partition {
         self.replicas.iter().copied().filter(|it| !self.removing.contains(it)).collect()
     }
 
-    pub fn has_too_few_replicas(&self) -> bool {
+    pub(crate) fn has_too_few_replicas(&self) -> bool {
         self.replicas.len() < self.min_isr
     }
 
     /// Whether `acks=all` would fail during a copy, because a replica that is being added raises
     /// what it needs. Without the cap on the minimum it fails already.
-    pub fn is_stopped_by_a_copy(&self, system: &System) -> bool {
+    pub(crate) fn is_stopped_by_a_copy(&self, system: &System) -> bool {
         system.caps_min_isr != Fact::No && (self.needed()..self.min_isr).contains(&self.isr.len())
     }
 
     /// The in-sync replicas that `acks=all` needs, if the partition has enough replicas or the
     /// system caps the minimum.
-    pub fn needed(&self) -> usize {
+    pub(crate) fn needed(&self) -> usize {
         self.min_isr.min(self.replicas.len()).max(1)
     }
 }
@@ -183,7 +183,7 @@ impl Survey {
         Ok(survey)
     }
 
-    pub fn alive(&self) -> impl Iterator<Item = i32> + '_ {
+    pub(crate) fn alive(&self) -> impl Iterator<Item = i32> + '_ {
         self.brokers.iter().filter(|(_, it)| it.is_alive).map(|(&id, _)| id)
     }
 

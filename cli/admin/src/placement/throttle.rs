@@ -121,7 +121,7 @@ impl Throttle {
     }
 
     /// A broker that is down or hangs keeps its rate, which has no effect without the keys of a topic.
-    pub async fn undo(self, client: &Client) -> Result<(), ClientError> {
+    pub(crate) async fn undo(self, client: &Client) -> Result<(), ClientError> {
         let alive: Vec<_> = client.unfenced_brokers().await?.iter().map(i32::to_string).collect();
         let mut rates = Vec::new();
         for (kind, name, changes) in self.0.iter().rev() {

@@ -217,7 +217,7 @@ impl Registry {
     }
 
     /// With all that it refers to. The inner error is the reason why kraft cannot parse it.
-    pub async fn parsed(&self, entry: &Entry) -> Result<Result<Schema, String>, Failure> {
+    pub(crate) async fn parsed(&self, entry: &Entry) -> Result<Result<Schema, String>, Failure> {
         let mut fetched = BTreeMap::new();
         let mut pending = entry.links();
         while let Some(Link { target, .. }) = pending.pop() {

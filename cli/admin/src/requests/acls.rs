@@ -62,7 +62,7 @@ pub async fn remove(
 }
 
 /// Fails if the cluster has no authorizer, or says that this client may not change ACLs.
-pub async fn validate_change(client: &Client, what: &str) -> Result<(), Failure> {
+pub(crate) async fn validate_change(client: &Client, what: &str) -> Result<(), Failure> {
     check_cluster_permission(client, Operation::Alter, what).await?;
     let of_cluster = AclFilter { resource: Some(ResourceType::Cluster), ..EVERY };
     client.acls(&of_cluster).await.map(drop).doing(|| format!("cannot {what}"))
@@ -83,7 +83,7 @@ pub(crate) fn has_valid_host(Acl { entry, .. }: &Acl) -> bool {
 }
 
 /// Whoever removes such an ACL may be unable to bring it back.
-pub fn permits_changing_acls(Acl { on, entry }: &Acl) -> bool {
+pub(crate) fn permits_changing_acls(Acl { on, entry }: &Acl) -> bool {
     on.resource == ResourceType::Cluster
         && entry.permission == Permission::Allow
         && [Operation::Alter, Operation::All].contains(&entry.operation)
@@ -124,7 +124,7 @@ pub fn operation(text: &str) -> Result<Operation, String> {
 }
 
 /// The reasons why the names in an ACL are probably mistyped, or not yet filled in.
-pub fn slips(Acl { on, entry }: &Acl) -> Vec<String> {
+pub(crate) fn slips(Acl { on, entry }: &Acl) -> Vec<String> {
     let mut doubts = Vec::new();
     for name in [on.name.as_str(), entry.principal.name()] {
         if is_placeholder(name) {

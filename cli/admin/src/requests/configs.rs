@@ -159,7 +159,7 @@ pub async fn effect(
 }
 
 /// Whether brokers may delete records because of these changes, whatever the present values are.
-pub fn may_delete_records(changes: &[AlterOp]) -> bool {
+pub(crate) fn may_delete_records(changes: &[AlterOp]) -> bool {
     changes.iter().any(|change| change.action(&[]).destroys())
 }
 

@@ -102,7 +102,7 @@ impl Client {
     }
 
     /// Deletes the ACLs of all filters in one request, and returns them.
-    pub async fn delete_acls_by_filters(
+    pub(crate) async fn delete_acls_by_filters(
         &self,
         filters: &[AclFilter],
     ) -> Result<Vec<Acl>, ClientError> {

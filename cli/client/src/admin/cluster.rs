@@ -34,7 +34,7 @@ impl Client {
     }
 
     /// Without retries, for a caller that polls.
-    pub async fn describe_cluster_once(
+    pub(crate) async fn describe_cluster_once(
         &self,
         timeout: Duration,
     ) -> Result<DescribeClusterResponse, ClientError> {

@@ -130,14 +130,6 @@ impl GroupConsumer {
         self.consumers.iter().map(positions).collect_by_insert()
     }
 
-    /// Whether everything below `ends` was returned, of the partitions that this member has.
-    pub fn has_reached(&self, ends: &Offsets) -> bool {
-        let has_reached = |(topic, consumer): (&String, &Consumer)| {
-            ends.get(topic).is_none_or(|ends| consumer.has_reached(ends))
-        };
-        self.consumers.iter().all(has_reached)
-    }
-
     pub async fn join_again(&mut self) -> Result<(), ClientError> {
         self.consumers.clear();
         let partitions = self.member.join().await?;
@@ -152,14 +144,6 @@ impl GroupConsumer {
             let config = self.config.consumer.clone();
             let consumer = Consumer::at(&self.client, &topic, positions, config);
             self.consumers.insert(topic, consumer);
-        }
-        Ok(())
-    }
-
-    /// After OFFSET_OUT_OF_RANGE: treats offsets outside their logs as if they had not been committed.
-    pub async fn reset(&mut self) -> Result<(), ClientError> {
-        for consumer in self.consumers.values_mut() {
-            consumer.reset(self.start).await?;
         }
         Ok(())
     }

@@ -49,7 +49,7 @@ pub struct ProduceArgs {
 
 /// How to produce; the same for `bench`.
 #[derive(Debug, clap::Args)]
-pub struct ProducerArgs {
+pub(crate) struct ProducerArgs {
     /// Replicas that must acknowledge a batch: 0 or none, 1 or leader, all or -1 for the whole ISR
     #[arg(long, value_enum, default_value = "all")]
     acks: AcksArg,
@@ -110,7 +110,7 @@ impl ProducerArgs {
         target.before_change(Action::Produce, &format!("produce to '{topic}'"), false)
     }
 
-    pub fn config(&self) -> ProducerConfig {
+    pub(crate) fn config(&self) -> ProducerConfig {
         let acks = match self.acks {
             AcksArg::None => Acks::None,
             AcksArg::Leader => Acks::Leader,

@@ -1,6 +1,6 @@
 //! The cells of CSV (RFC 4180), line by line. Unlike the usual libraries it refuses wrong quotes, which would join records.
 
-pub const CR_ALONE: &str = "its lines end with CR alone; save it with LF or CRLF";
+pub(crate) const CR_ALONE: &str = "its lines end with CR alone; save it with LF or CRLF";
 pub const OPEN_QUOTE: &str = "a quote is not closed";
 
 #[derive(Clone, Copy, PartialEq, Eq, Default)]

@@ -48,7 +48,7 @@ pub struct Schedule {
     #[serde(rename = "commands")]
     pub lines: Vec<String>,
     /// The kinds of work that have met no fault, such as "commits".
-    pub unexercised: Vec<String>,
+    pub(crate) unexercised: Vec<String>,
 }
 
 struct Injector {

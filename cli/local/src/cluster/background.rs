@@ -129,7 +129,7 @@ impl Background {
     }
 
     /// Whether a node has found its port in use.
-    pub fn lacks_a_port(&self, cluster: &Cluster) -> bool {
+    pub(crate) fn lacks_a_port(&self, cluster: &Cluster) -> bool {
         let causes = diagnose(&self.dir, cluster).unwrap_or_default().causes;
         causes.iter().any(Cause::is_lack_of_port)
     }

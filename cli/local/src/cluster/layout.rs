@@ -194,7 +194,7 @@ impl Cluster {
     }
 
     /// Gives each broker a port for clients in containers, which know this machine as `host`.
-    pub fn open_to(&mut self, host: &str, ports: &[u16]) {
+    pub(crate) fn open_to(&mut self, host: &str, ports: &[u16]) {
         self.host = Some(host.to_owned());
         let brokers = self.nodes.iter_mut().filter(|node| node.broker_port.is_some());
         brokers.zip(ports).for_each(|(node, port)| node.host_port = Some(*port));
@@ -233,7 +233,7 @@ impl Cluster {
     }
 
     /// `listener.security.protocol.map` of a node.
-    pub fn protocols(&self, node: &Node) -> String {
+    pub(crate) fn protocols(&self, node: &Node) -> String {
         let protocol = self.protocol();
         let host = node.host_port.map(|_| format!(",HOST:{protocol}")).unwrap_or_default();
         let logins = node.login_port.map_or("", |_| ",SASL_SSL:SASL_SSL");

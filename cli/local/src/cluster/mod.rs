@@ -47,7 +47,8 @@ pub use background::{Background, await_cluster, until_stuck};
 pub use clients::{NewClient, add_client};
 pub use clock::{advance, compact, end_sessions};
 pub use create::{NewCluster, create, has_settings, lock_directory};
-pub use diagnosis::{Cause, Diagnosis, diagnose, has_come_up, refuse_foreign_answers, with_causes};
+pub(crate) use diagnosis::refuse_foreign_answers;
+pub use diagnosis::{Cause, Diagnosis, diagnose, has_come_up, with_causes};
 pub use ephemeral::{Ephemeral, input_closed, supervise_until_closed};
 pub(crate) use faults::avoid_cuts;
 pub use faults::{

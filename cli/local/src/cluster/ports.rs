@@ -38,7 +38,7 @@ pub struct Ports {
 
 impl Ports {
     /// Never these, also while they are free.
-    pub fn apart_from(taken: impl Iterator<Item = u16>) -> Ports {
+    pub(crate) fn apart_from(taken: impl Iterator<Item = u16>) -> Ports {
         Ports { taken: taken.collect_by_insert(), claims: VecDeque::new() }
     }
 

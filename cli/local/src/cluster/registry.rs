@@ -56,7 +56,7 @@ pub(super) fn bind(cluster: &Cluster, port: u16) -> Result<(TcpListener, u16), F
 
 impl Cluster {
     /// `None` unless it runs, with brokers. `host` is this machine's name for the client.
-    pub fn registry_url_for(&self, dir: &Path, host: &str) -> Option<String> {
+    pub(crate) fn registry_url_for(&self, dir: &Path, host: &str) -> Option<String> {
         let state = SupervisorState::load_supervisor(dir).ok()?;
         let port = state.running().and(self.brokers().next()).and(state.registry)?;
         Some(format!("{}://{host}:{port}", if self.secure { "https" } else { "http" }))

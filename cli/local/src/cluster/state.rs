@@ -44,7 +44,7 @@ pub struct NodeState {
     /// How often it was restarted.
     pub restarts: u32,
     /// Milliseconds from `last_exit` to the next start; `None`: it is not restarted.
-    pub back_off_ms: Option<u64>,
+    pub(crate) back_off_ms: Option<u64>,
     pub last_exit: Option<LastExit>,
 }
 

@@ -15,7 +15,7 @@ fn failed() -> Failure {
 }
 
 /// If an earlier command has created the authority, that one is used.
-pub fn create_authority(config: &NodeConfig, cluster: ClusterId) -> Result<(), Failure> {
+pub(crate) fn create_authority(config: &NodeConfig, cluster: ClusterId) -> Result<(), Failure> {
     let files = files::of(config)?;
     if !config.roles.controller {
         return Err(failed()

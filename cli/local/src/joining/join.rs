@@ -1,6 +1,5 @@
 //! The new node's side: reads the token, and gets a certificate for a key that is made here.
 
-
 use kraft_config::NodeConfig;
 use kraft_formats::input::{FileLimit, read_text};
 use kraft_output::Failure;
@@ -12,7 +11,7 @@ use super::files::{self, PUBLIC};
 const VARIABLE: &str = "KRAFT_JOIN_TOKEN";
 
 /// The token of `--join`. No error repeats the argument, which may be a damaged token.
-pub fn read_token(source: Option<&str>) -> Result<Token, Failure> {
+pub(crate) fn read_token(source: Option<&str>) -> Result<Token, Failure> {
     let failed = |why: String| {
         Failure::usage("cannot read the token").because(why).next(format!(
             "pass the whole output of 'kraft storage token': --join FILE, --join - for standard \

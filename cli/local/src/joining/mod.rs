@@ -5,6 +5,7 @@ mod first;
 mod join;
 mod token;
 
-pub use first::create_authority;
-pub use join::{join, read_token};
+pub(crate) use first::create_authority;
+pub use join::join;
+pub(crate) use join::read_token;
 pub use token::new_token;

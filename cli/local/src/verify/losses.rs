@@ -29,7 +29,7 @@ pub struct Loss {
     pub offsets: Vec<LostOffsets>,
     /// Other records are neither found nor known to be lost, such as those behind a damaged batch.
     #[serde(skip)]
-    pub may_be_more: bool,
+    pub(crate) may_be_more: bool,
 }
 
 #[derive(Debug, Serialize)]

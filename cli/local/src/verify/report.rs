@@ -33,7 +33,7 @@ pub struct Report {
 #[derive(Debug, Serialize)]
 pub struct Invariant {
     pub about: &'static str,
-    pub invariant: &'static str,
+    pub(crate) invariant: &'static str,
     pub checked: u64,
     pub of: &'static str,
     pub verdict: Verdict,
@@ -95,7 +95,7 @@ impl Report {
         }
     }
 
-    pub fn cannot_check(&mut self, what: impl Into<String>, why: impl Into<String>) {
+    pub(crate) fn cannot_check(&mut self, what: impl Into<String>, why: impl Into<String>) {
         let (what, why) = (what.into(), why.into());
         match self.not_checked.iter_mut().find(|one| one.why == why) {
             Some(one) if one.what.contains(&what) => {}

@@ -15,7 +15,7 @@ use super::state::State;
 use super::view::{Placed, logs};
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Action {
+pub(crate) enum Action {
     Check,
     /// All brokers that run report their space.
     Report,
@@ -28,7 +28,7 @@ pub enum Action {
 }
 
 impl State {
-    pub fn initial(model: &BalancerModel) -> State {
+    pub(crate) fn initial(model: &BalancerModel) -> State {
         let mut state = State::first(model);
         state.check(model);
         model.given.iter().for_each(|&incident| state.suffer(model, incident));
@@ -38,7 +38,7 @@ impl State {
         state
     }
 
-    pub fn list_actions(&self, model: &BalancerModel, actions: &mut Vec<Action>) {
+    pub(crate) fn list_actions(&self, model: &BalancerModel, actions: &mut Vec<Action>) {
         if !self.findings.is_empty() {
             return;
         }
@@ -56,12 +56,8 @@ impl State {
     }
 
     /// A step for each replica that can catch up.
-    pub fn copies(&self) -> Vec<Action> {
+    pub(crate) fn copies(&self) -> Vec<Action> {
         self.behind().into_iter().map(|(id, broker)| Action::CatchUp(id, broker)).collect()
-    }
-
-    pub fn apply(&mut self, model: &BalancerModel, action: Action) {
-        *self = self.after(model, action);
     }
 
     fn behind(&self) -> Vec<(TopicPartition, NodeId)> {
@@ -75,7 +71,7 @@ impl State {
     }
 
     /// The next state, with the verdicts on the step.
-    pub fn after(&self, model: &BalancerModel, action: Action) -> State {
+    pub(crate) fn after(&self, model: &BalancerModel, action: Action) -> State {
         let is_informed = action == Action::ReportAndCheck;
         let reported = is_informed.then(|| self.after(model, Action::Report));
         let before = reported.as_ref().unwrap_or(self);
@@ -101,7 +97,7 @@ impl State {
             return after;
         }
         let is_order = matches!(action, Action::Happen(at)
-            if matches!(model.incidents[at], Incident::Reassign(..) | Incident::Cancel(_)
+            if matches!(model.incidents[at], Incident::Reassign(..)
                 | Incident::ReassignAll(..) | Incident::CancelAll(_)));
         let was_idle = is_informed && self.behind().is_empty();
         let changes = if is_check { changes(before, &after) } else { Vec::new() };
@@ -236,7 +232,6 @@ impl State {
             Incident::Lag(at, follower) => self.lag(at, NodeId(follower)),
             Incident::Reassign(at, target) => self.reassign(model, &[at], Some(target)),
             Incident::ReassignAll(all, target) => self.reassign(model, all, Some(target)),
-            Incident::Cancel(at) => self.reassign(model, &[at], None),
             Incident::CancelAll(all) => self.reassign(model, all, None),
             Incident::Delete(at) => {
                 self.ask(Request::DeleteTopics { topics: vec![TopicRef::Name(at.to_string())] });
@@ -251,7 +246,6 @@ impl State {
             }
             Incident::Failover => self.fail_over(model),
             Incident::Switch => self.is_on = !self.is_on,
-            Incident::SwitchOff => self.is_on = false,
         }
     }
 

@@ -3,7 +3,7 @@
 use crate::Mutated;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct BalancerModel {
+pub(crate) struct BalancerModel {
     pub name: &'static str,
     pub rules: Mutated,
     /// The room for replicas on each broker, from id 0 on.
@@ -33,7 +33,7 @@ pub struct BalancerModel {
 
 /// With the ids of brokers, and the numbers of partitions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Incident {
+pub(crate) enum Incident {
     Die(i32),
     Unregister(i32),
     /// A new process registers and sends a heartbeat, but does not get ready.
@@ -45,7 +45,6 @@ pub enum Incident {
     /// A follower leaves the ISR of a partition.
     Lag(usize, i32),
     Reassign(usize, &'static [i32]),
-    Cancel(usize),
     /// These two name several partitions in one request.
     ReassignAll(&'static [usize], &'static [i32]),
     CancelAll(&'static [usize]),
@@ -58,5 +57,4 @@ pub enum Incident {
     Failover,
     /// The balancer is switched off, or on again.
     Switch,
-    SwitchOff,
 }

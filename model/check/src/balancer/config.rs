@@ -166,7 +166,7 @@ pub(super) const DRAINED: BalancerModel = BalancerModel {
 };
 
 /// The configurations that must hold.
-pub fn configurations() -> Vec<Configuration> {
+pub(crate) fn configurations() -> Vec<Configuration> {
     vec![
         configuration!(DEATHS, Tier::Quick),
         configuration!(OPERATOR, Tier::Quick),
@@ -181,7 +181,7 @@ pub fn configurations() -> Vec<Configuration> {
 }
 
 /// Known bugs, each with a configuration that must find it.
-pub fn mutations() -> Vec<Mutation> {
+pub(crate) fn mutations() -> Vec<Mutation> {
     vec![
         mutation!(HealAtOnce, DEATHS),
         mutation!(HealInOutage, DEATHS),

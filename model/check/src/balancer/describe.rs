@@ -72,8 +72,6 @@ fn sentence(incident: Incident) -> String {
         Incident::Reassign(at, target) => {
             format!("the operator reassigns partition {at} to {target:?}")
         }
-        Incident::Cancel(at) => format!("the operator cancels the move of partition {at}"),
-        Incident::SwitchOff => "the operator switches the balancer off".to_owned(),
         Incident::ReassignAll(at, target) => {
             format!("the operator reassigns the partitions {at:?} to {target:?}")
         }

@@ -17,10 +17,10 @@ mod rest;
 mod state;
 mod view;
 
-pub use actions::Action;
-pub use bounds::{BalancerModel, Incident};
-pub use config::{configurations, mutations};
-pub use state::State;
+pub(crate) use actions::Action;
+pub(crate) use bounds::BalancerModel;
+pub(crate) use config::{configurations, mutations};
+pub(crate) use state::State;
 
 use crate::frame::{model, properties};
 use invariants::{INVARIANTS, witnesses};

@@ -22,7 +22,7 @@ const CLUSTER: ClusterId = ClusterId(1);
 const ME: NodeId = NodeId(9);
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct State {
+pub(crate) struct State {
     pub controller: Controller<Mutated>,
     pub is_on: bool,
     pub capacities: BTreeMap<NodeId, i64>,
@@ -53,7 +53,7 @@ pub struct State {
 
 impl State {
     /// The balancer is on, and has not run yet.
-    pub fn first(model: &BalancerModel) -> State {
+    pub(crate) fn first(model: &BalancerModel) -> State {
         let mut state = State {
             controller: controller(model),
             is_on: true,
@@ -99,12 +99,12 @@ impl State {
         self.sizes.change(|sizes| sizes.insert(id, model.sizes.get(at).copied().unwrap_or(1)));
     }
 
-    pub fn image(&self) -> &Image {
+    pub(crate) fn image(&self) -> &Image {
         self.controller.latest()
     }
 
     /// Each partition of the model is a topic, whose name is its number.
-    pub fn id(&self, partition: usize) -> TopicPartition {
+    pub(crate) fn id(&self, partition: usize) -> TopicPartition {
         self.existing(partition).expect("the model has this partition")
     }
 
@@ -114,11 +114,11 @@ impl State {
         Some(TopicPartition { topic, partition: 0 })
     }
 
-    pub fn epoch(&self, broker: NodeId) -> BrokerEpoch {
+    pub(crate) fn epoch(&self, broker: NodeId) -> BrokerEpoch {
         self.image().epoch(broker).unwrap_or(BrokerEpoch::NONE)
     }
 
-    pub fn fail_over(&mut self, model: &BalancerModel) {
+    pub(crate) fn fail_over(&mut self, model: &BalancerModel) {
         let image = self.image().clone();
         let next = image.end;
         (self.controller, self.pause) = (controller(model), 0);
@@ -130,7 +130,7 @@ impl State {
 
     /// Offsets and epochs only grow, so equal clusters would be different states. Decisions only
     /// compare the offsets of reports with the first one that counts, and that with the end.
-    pub fn forget_history(&mut self) {
+    pub(crate) fn forget_history(&mut self) {
         let end = self.image().end;
         let new_end = Offset(1_000 * i64::from(1 + self.happened));
         let late = self.late.first().map_or(end, |report| report.metadata_offset);
@@ -150,7 +150,7 @@ impl State {
     }
 
     /// A new process, which has lost nothing.
-    pub fn register(&mut self, model: &BalancerModel, broker: NodeId) {
+    pub(crate) fn register(&mut self, model: &BalancerModel, broker: NodeId) {
         let (listener, host) = (String::new(), String::new());
         let before = self.image().broker(broker).map_or(0, |before| before.incarnation.0);
         self.ask(Request::RegisterBroker(BrokerRegistration {
@@ -171,7 +171,7 @@ impl State {
         }));
     }
 
-    pub fn heartbeat(&mut self, broker: NodeId) {
+    pub(crate) fn heartbeat(&mut self, broker: NodeId) {
         self.send_heartbeat(broker, false);
     }
 
@@ -188,11 +188,11 @@ impl State {
         }));
     }
 
-    pub fn ask(&mut self, request: Request) {
+    pub(crate) fn ask(&mut self, request: Request) {
         self.step(Event::Request { id: 0, request, entropy: 0 });
     }
 
-    pub fn step(&mut self, event: Event) {
+    pub(crate) fn step(&mut self, event: Event) {
         let mut effects = Vec::new();
         self.controller.step(event, &mut effects);
         for effect in effects {

@@ -49,7 +49,7 @@ impl State {
         self.partitions().filter(move |one| one.partition.target().contains(&broker))
     }
 
-    pub fn load(&self, broker: NodeId) -> i64 {
+    pub(crate) fn load(&self, broker: NodeId) -> i64 {
         self.bound_for(broker).map(|one| one.size).sum()
     }
 

@@ -38,7 +38,7 @@ pub struct CleanerModel {
     pub replicas: usize,
     /// Whether the second replica can become the leader.
     pub elects: bool,
-    /// Whether the first replica has a release without C13.
+    /// Whether the first replica's log is compacted as releases without C13 have stored it.
     pub has_older_leader: bool,
     /// Whether the last replica can become an older copy. Only these models note purge points.
     pub has_backups: bool,
@@ -163,7 +163,7 @@ pub(super) const fn clean(replica: usize, batches: usize) -> Action {
     Action::Clean { replica, batches, keys: ALL_KEYS, interrupted: None }
 }
 
-/// The first leader has an earlier release, and the transaction's record is not replaced.
+/// An earlier release has compacted the first leader's log, and the transaction's record is not replaced.
 const OLDER: CleanerModel = CleanerModel {
     name: "cleaner-older",
     script: &[Transactional(0, A), Commit(0)],

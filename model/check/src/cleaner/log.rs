@@ -24,7 +24,7 @@ pub struct Slot {
     pub left: u8,
     pub is_gap: bool,
     /// Whether a cleaning has taken the batch out of its transaction.
-    pub is_settled: bool,
+    pub(crate) is_settled: bool,
     /// For a marker, its entry in the index of aborted transactions.
     pub aborts_from: Option<Offset>,
 }
@@ -42,12 +42,13 @@ pub struct Order {
     pub keys: usize,
     /// The cleaning is interrupted after so many batches.
     pub interrupted: Option<usize>,
-    /// The replica has an earlier release, which leaves batches in their transactions.
-    pub is_older: bool,
+    /// The batches stay in their transactions, as in the stored logs of releases without C13.
+    pub(crate) is_older: bool,
 }
 
 impl Slot {
-    pub const GAP: Slot = Slot { left: 0, is_gap: true, is_settled: false, aborts_from: None };
+    pub(crate) const GAP: Slot =
+        Slot { left: 0, is_gap: true, is_settled: false, aborts_from: None };
 
     pub fn whole(batch: &Batch) -> Slot {
         Slot { left: (1 << batch.write.records().len()) - 1, is_gap: false, ..Slot::GAP }
@@ -96,7 +97,7 @@ impl Log {
     }
 
     /// The records that a consumer with `read_committed` gets from a batch. It skips those in the index.
-    pub fn consumed<'a>(
+    pub(crate) fn consumed<'a>(
         &self,
         written: &'a [Batch],
         index: usize,

@@ -35,7 +35,7 @@ pub struct Replica {
     pub log: Log,
     pub restarts: u8,
     pub reports: Reports,
-    pub purge_point: PurgePoint,
+    pub(crate) purge_point: PurgePoint,
 }
 
 fn node(replica: usize) -> NodeId {

@@ -52,7 +52,7 @@ impl Write {
         }
     }
 
-    pub fn is_marker(self) -> bool {
+    pub(crate) fn is_marker(self) -> bool {
         matches!(self, Write::Commit(_) | Write::Abort(_) | Write::Fence(_))
     }
 
@@ -81,12 +81,12 @@ impl Batch {
         self.base().plus(self.write.records().len() as i64)
     }
 
-    pub fn is_open(&self) -> bool {
+    pub(crate) fn is_open(&self) -> bool {
         matches!(self.write, Write::Transactional(..)) && self.marker.is_none()
     }
 
     /// Whether a consumer of committed records should get its records.
-    pub fn is_visible(&self) -> bool {
+    pub(crate) fn is_visible(&self) -> bool {
         !self.write.is_control() && !self.is_aborted && !self.is_open()
     }
 

@@ -126,7 +126,7 @@ pub const REASSIGN: ClusterModel = ClusterModel {
 };
 
 /// A reassignment is cancelled while a broker is fenced.
-pub const CANCEL: ClusterModel = ClusterModel {
+pub(crate) const CANCEL: ClusterModel = ClusterModel {
     name: "cluster-cancel",
     replicas: &[0, 1],
     targets: &[Some(&[0, 1, 2]), None],
@@ -136,7 +136,7 @@ pub const CANCEL: ClusterModel = ClusterModel {
 };
 
 /// Brokers stop in an orderly way, lose power, and restart.
-pub const RESTART: ClusterModel = ClusterModel {
+pub(crate) const RESTART: ClusterModel = ClusterModel {
     name: "cluster-restart",
     replicas: &[0, 1],
     left: Budget { clean_stops: 1, lossy_stops: 1, ..ONE_RECORD },
@@ -149,7 +149,7 @@ pub const RESTARTS: ClusterModel =
     ClusterModel { name: "cluster-restarts", replicas: &[0, 1, 2], ..RESTART };
 
 /// A process is killed, and a machine loses power. It can be the same one.
-pub const KILLS: ClusterModel = ClusterModel {
+pub(crate) const KILLS: ClusterModel = ClusterModel {
     name: "cluster-kills",
     left: Budget { kills: 1, lossy_stops: 1, ..ONE_RECORD },
     witnesses: &[LATER_LEADER, ELR_KEPT],
@@ -168,7 +168,7 @@ pub const UNFINISHED: ClusterModel = ClusterModel {
 };
 
 /// A broker loses power while the controller fails over.
-pub const CRASHES: ClusterModel = ClusterModel {
+pub(crate) const CRASHES: ClusterModel = ClusterModel {
     name: "cluster-crashes",
     left: Budget { lossy_stops: 1, failovers: 1, ..ONE_RECORD },
     witnesses: &[LATER_LEADER, FAILOVER_COMMITS, ISR_REGROWN],
@@ -176,7 +176,7 @@ pub const CRASHES: ClusterModel = ClusterModel {
 };
 
 /// The same with a new partition, whose replicas learn of it and of each other at different times.
-pub const FRESH: ClusterModel =
+pub(crate) const FRESH: ClusterModel =
     ClusterModel { name: "cluster-fresh", is_fresh: true, replicas: &[0, 1], ..CRASHES };
 
 /// A link breaks, and a request arrives twice.
@@ -188,7 +188,7 @@ pub const REPEATS: ClusterModel = ClusterModel {
 };
 
 /// The operator changes min.insync.replicas while members leave and join the ISR.
-pub const MIN_ISR: ClusterModel = ClusterModel {
+pub(crate) const MIN_ISR: ClusterModel = ClusterModel {
     name: "cluster-min-isr",
     replicas: &[0, 1],
     min_isr: 1,

@@ -45,8 +45,8 @@ mod state;
 
 pub use action::{Action, Receiver};
 pub use config::{
-    CANCEL, CLUSTER, CRASHES, ClusterModel, FAILOVER, FAILOVERS, FRESH, KILLS, MIN_ISR, MinIsr,
-    PRODUCER, REASSIGN, REPEATS, RESTART, RESTARTS, UNFINISHED,
+    CLUSTER, ClusterModel, FAILOVER, FAILOVERS, MinIsr, PRODUCER, REASSIGN, REPEATS, RESTARTS,
+    UNFINISHED,
 };
 pub use state::{Budget, State};
 

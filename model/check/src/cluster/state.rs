@@ -101,8 +101,8 @@ impl Hash for Published {
 /// The state of the partition when the present controller took over.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub struct AtFailOver {
-    pub shrunk_isr: bool,
-    pub reassignment: bool,
+    pub(crate) shrunk_isr: bool,
+    pub(crate) reassignment: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -233,7 +233,7 @@ pub(super) fn node(index: usize) -> NodeId {
 
 impl Quorum {
     /// The latest committed image.
-    pub fn newest(&self) -> &Shared<Published> {
+    pub(crate) fn newest(&self) -> &Shared<Published> {
         self.published.last().expect("there is always a published image")
     }
 
@@ -254,7 +254,7 @@ pub(super) fn partition(image: &Image) -> &Partition {
 }
 
 impl Broker {
-    pub fn is_up(&self) -> bool {
+    pub(crate) fn is_up(&self) -> bool {
         self.stop.is_none()
     }
 
@@ -262,19 +262,19 @@ impl Broker {
         self.replica.as_ref().is_some_and(Replica::is_leader)
     }
 
-    pub fn log_report(&self) -> Option<LogReport> {
+    pub(crate) fn log_report(&self) -> Option<LogReport> {
         self.replica.as_ref()?.log_report(self.disk.as_ref()?)
     }
 
     /// The number of records that a power failure can remove.
-    pub fn unflushed(&self) -> u8 {
+    pub(crate) fn unflushed(&self) -> u8 {
         self.disk.map_or(0, |log| log.end().since(log.flushed()) as u8)
     }
 
     /// Whether the broker can be elected with its present log. The registered broker epoch must be
     /// the one under which it runs, or under which it has stopped without losses. Otherwise it has
     /// to register again before it can lead.
-    pub fn is_as_registered(&self, registered: Option<BrokerEpoch>) -> bool {
+    pub(crate) fn is_as_registered(&self, registered: Option<BrokerEpoch>) -> bool {
         let own = match self.stop {
             None => self.registration,
             Some(stop) => stop.previous_epoch(),

@@ -18,7 +18,7 @@ impl Client {
     }
 
     /// Its connection has broken, so that it does not know what has arrived.
-    pub fn reconnect(&mut self) {
+    pub(crate) fn reconnect(&mut self) {
         self.connection += 1;
         (self.waits, self.response) = (false, None);
         self.member.fail();

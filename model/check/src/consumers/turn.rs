@@ -66,7 +66,7 @@ pub(crate) fn coordinator(rules: Mutated, partitions: i32) -> GroupCoordinator<M
 }
 
 impl State {
-    pub fn is_member(&self, client: usize) -> bool {
+    pub(crate) fn is_member(&self, client: usize) -> bool {
         self.group().is_some_and(|group| group.member(IDS[client]).is_some())
     }
 

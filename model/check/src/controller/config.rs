@@ -47,7 +47,7 @@ impl ControllerModel {
         self.topics.iter().map(|partitions| partitions.len()).sum()
     }
 
-    pub fn topic_name(topic: usize) -> &'static str {
+    pub(crate) fn topic_name(topic: usize) -> &'static str {
         ["orders", "payments"][topic]
     }
 
@@ -81,7 +81,7 @@ impl ControllerModel {
         image.policy(Self::topic_name(self.place(at).0), default).min_isr
     }
 
-    pub fn defaults(&self) -> ControllerDefaults {
+    pub(crate) fn defaults(&self) -> ControllerDefaults {
         ControllerDefaults { min_insync_replicas: self.min_isr, ..Default::default() }
     }
 }
@@ -157,7 +157,7 @@ pub const ELR: ControllerModel = ControllerModel {
 };
 
 /// The same with more brokers down at once, until only the last leader is left.
-pub const ELR_WIDE: ControllerModel = ControllerModel {
+pub(crate) const ELR_WIDE: ControllerModel = ControllerModel {
     name: "controller-elr-wide",
     left: Budget {
         fences: 2,
@@ -190,7 +190,7 @@ pub const REASSIGN: ControllerModel = ControllerModel {
 };
 
 /// The same with brokers that lose records.
-pub const REASSIGN_WIDE: ControllerModel = ControllerModel {
+pub(crate) const REASSIGN_WIDE: ControllerModel = ControllerModel {
     name: "controller-reassign-wide",
     left: Budget { losses: 1, ..REASSIGN.left },
     witnesses: &[Witness::Reassigned, Witness::Cancelled, Witness::ElectedFromElr, Witness::Lost],
@@ -216,14 +216,14 @@ const PRODUCER_IDS: ControllerModel = ControllerModel {
 };
 
 /// Both together, with more requests in flight.
-pub const FAILOVER_WIDE: ControllerModel = ControllerModel {
+pub(crate) const FAILOVER_WIDE: ControllerModel = ControllerModel {
     name: "controller-failover-wide",
     left: Budget { registrations: 1, producers: 1, ..FAILOVER.left },
     ..FAILOVER
 };
 
 /// A new cluster whose controller fails over before the first records are committed.
-pub const FRESH: ControllerModel = ControllerModel {
+pub(crate) const FRESH: ControllerModel = ControllerModel {
     name: "controller-fresh",
     topics: &[&[&[1, 2]]],
     is_fresh: true,
@@ -250,7 +250,7 @@ pub const TOPICS: ControllerModel = ControllerModel {
 };
 
 /// Links close, and processes are considered dead, rightly or wrongly.
-pub const LIVENESS: ControllerModel = ControllerModel {
+pub(crate) const LIVENESS: ControllerModel = ControllerModel {
     name: "controller-liveness",
     left: Budget { fences: 2, clean_stops: 1, closed_links: 1, ..NO_EVENTS },
     witnesses: &[Witness::Doubted, Witness::ElectedFromElr],

@@ -36,7 +36,7 @@ pub struct Data {
 }
 
 impl Data {
-    pub fn is_complete(&self, broker: usize) -> bool {
+    pub(crate) fn is_complete(&self, broker: usize) -> bool {
         self.complete & bit(broker) != 0
     }
 
@@ -46,19 +46,19 @@ impl Data {
         all.map(node).collect()
     }
 
-    pub fn set_unclean(&mut self, is_unclean_election: bool) {
+    pub(crate) fn set_unclean(&mut self, is_unclean_election: bool) {
         self.is_unclean_election = is_unclean_election;
     }
 
     /// The broker has caught up with its leader.
-    pub fn catch_up(&mut self, broker: usize, leader: usize) {
+    pub(crate) fn catch_up(&mut self, broker: usize, leader: usize) {
         if self.is_complete(leader) {
             self.complete |= bit(broker);
         }
     }
 
     /// The broker stops, and cannot prove that its log is complete.
-    pub fn stop_uncleanly(&mut self, broker: usize, loses: bool) {
+    pub(crate) fn stop_uncleanly(&mut self, broker: usize, loses: bool) {
         if self.acknowledged && self.is_complete(broker) {
             self.unclean |= bit(broker);
             self.complete &= if loses { !bit(broker) } else { Brokers::MAX };
@@ -66,7 +66,7 @@ impl Data {
     }
 
     /// Whether an unclean election is in progress. It may lose acknowledged records.
-    pub fn is_unclean_election(&self) -> bool {
+    pub(crate) fn is_unclean_election(&self) -> bool {
         self.is_unclean_election
     }
 
@@ -76,7 +76,7 @@ impl Data {
     }
 
     /// Whether acknowledged records may be lost now.
-    pub fn is_excused(&self) -> bool {
+    pub(crate) fn is_excused(&self) -> bool {
         self.is_unclean_election || self.unclean.count_ones() > u32::from(self.tolerated)
     }
 
@@ -98,7 +98,7 @@ impl Data {
         }
     }
 
-    pub fn tolerate_at_most(&mut self, min_isr: usize) {
+    pub(crate) fn tolerate_at_most(&mut self, min_isr: usize) {
         self.tolerated = self.tolerated.min(min_isr as u8 - 1);
     }
 

@@ -36,10 +36,7 @@ mod state;
 mod turn;
 
 pub use actions::Action;
-pub use config::{
-    ControllerModel, ELR, ELR_WIDE, FAILOVER, FAILOVER_WIDE, FRESH, LIFE, LIVENESS, REASSIGN,
-    REASSIGN_WIDE, TOPICS, configurations,
-};
+pub use config::{ControllerModel, ELR, FAILOVER, LIFE, REASSIGN, TOPICS, configurations};
 pub use mutations::mutations;
 pub use state::{Budget, State};
 

@@ -50,8 +50,8 @@ pub struct Batch {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Timers {
     pub sessions: [bool; BROKERS],
-    pub distrust: [bool; BROKERS],
-    pub window: bool,
+    pub(crate) distrust: [bool; BROKERS],
+    pub(crate) window: bool,
 }
 
 /// A broker's process and its disk.
@@ -93,12 +93,12 @@ pub struct Proposal {
     /// The controller has handled it, and the response waits for the commit.
     pub decided: bool,
     pub id: TopicPartition,
-    pub sender_epoch: BrokerEpoch,
+    pub(crate) sender_epoch: BrokerEpoch,
     pub leader_epoch: LeaderEpoch,
     pub partition_epoch: PartitionEpoch,
     pub isr: Nodes,
     /// The broker epoch of the added member. The request has none for the others.
-    pub joiner: Option<(NodeId, BrokerEpoch)>,
+    pub(crate) joiner: Option<(NodeId, BrokerEpoch)>,
 }
 
 /// A request without a response yet.
@@ -178,7 +178,7 @@ witness! {
 }
 
 impl Witness {
-    pub fn bit(self) -> u16 {
+    pub(crate) fn bit(self) -> u16 {
         1 << self as u16
     }
 }
@@ -189,7 +189,7 @@ impl State {
     }
 
     /// Whether the broker's process is registered, and knows it.
-    pub fn acts(&self, image: &Image, broker: usize) -> bool {
+    pub(crate) fn acts(&self, image: &Image, broker: usize) -> bool {
         let process = &self.processes[broker];
         let registered = image.broker(node(broker));
         process.up
@@ -203,7 +203,7 @@ impl State {
     }
 
     /// Whether a request of this kind has no response yet. Its sender sends no other one.
-    pub fn is_waiting(&self, kind: RequestKind) -> bool {
+    pub(crate) fn is_waiting(&self, kind: RequestKind) -> bool {
         self.pending.iter().any(|pending| pending.kind == kind)
     }
 }

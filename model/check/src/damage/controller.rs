@@ -121,7 +121,7 @@ impl Controller {
         }
     }
 
-    pub fn unfence(&mut self, broker: usize) {
+    pub(crate) fn unfence(&mut self, broker: usize) {
         self.is_active[broker] = true;
         self.apply_to_both(Cause::Elect(Election::Online));
     }

@@ -129,13 +129,13 @@ impl State {
     }
 
     /// The offsets of the committed records that this log has.
-    pub fn held(&self, log: &SmallLog) -> Vec<Offset> {
+    pub(crate) fn held(&self, log: &SmallLog) -> Vec<Offset> {
         let committed = (0..).map(Offset).zip(self.history.committed.iter());
         committed.filter(|(at, record)| log.at(*at) == Some(**record)).map(|(at, _)| at).collect()
     }
 
     /// Whether a committed record is on some broker, or a leader has deleted it.
-    pub fn is_kept(&self, offset: Offset) -> bool {
+    pub(crate) fn is_kept(&self, offset: Offset) -> bool {
         offset < self.history.chosen_start
             || self.brokers.iter().any(|broker| self.held(&broker.log).contains(&offset))
     }

@@ -18,7 +18,7 @@ impl FaultKind {
         [FaultKind::CutOff, FaultKind::Crash, FaultKind::PowerFailure, FaultKind::LostDisk];
 
     /// Whether it is a data loss.
-    pub fn loses_data(self) -> bool {
+    pub(crate) fn loses_data(self) -> bool {
         self >= FaultKind::PowerFailure
     }
 }

@@ -169,7 +169,7 @@ impl GroupModel {
 
 impl State {
     /// The client with this member id, if its process runs.
-    pub fn client_of(&self, id: &str) -> Option<usize> {
+    pub(crate) fn client_of(&self, id: &str) -> Option<usize> {
         let number = super::names::number(id);
         (0..CLIENTS).find(|&at| {
             let client = &self.clients[at];
@@ -178,7 +178,7 @@ impl State {
     }
 
     /// Whether the group has the member whose id this client uses.
-    pub fn is_member(&self, client: u8) -> bool {
+    pub(crate) fn is_member(&self, client: u8) -> bool {
         let Some(own) = self.clients[usize::from(client)].member else { return false };
         let mut members =
             self.machine.live(GROUP).into_iter().flat_map(|group| group.members.keys());

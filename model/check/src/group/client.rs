@@ -53,7 +53,7 @@ impl Client {
         }
     }
 
-    pub fn die(&mut self) {
+    pub(crate) fn die(&mut self) {
         self.begin(Phase::Dead);
     }
 
@@ -65,7 +65,7 @@ impl Client {
 
     /// Uses another connection for its next request. The coordinator notices later that the old one
     /// has closed.
-    pub fn reconnect(&mut self, under_way: Option<Sent>) {
+    pub(crate) fn reconnect(&mut self, under_way: Option<Sent>) {
         self.lost = Some((self.connection, under_way));
         self.connection += 1;
         (self.waits, self.was_refused) = (false, false);

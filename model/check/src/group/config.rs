@@ -67,7 +67,7 @@ pub const MEMBERS: GroupModel = GroupModel {
 };
 
 /// Connections break while a request waits for its response.
-pub const BREAKS: GroupModel = GroupModel {
+pub(crate) const BREAKS: GroupModel = GroupModel {
     name: "group-breaks",
     left: Budget { silences: 1, breaks: 1, ..NOTHING },
     reaches: &[Witness::AssignedAgain, Witness::Removed],
@@ -75,7 +75,7 @@ pub const BREAKS: GroupModel = GroupModel {
 };
 
 /// Requests arrive after they were repeated.
-pub const LATE_REQUESTS: GroupModel = GroupModel {
+pub(crate) const LATE_REQUESTS: GroupModel = GroupModel {
     name: "group-late",
     left: Budget { silences: 1, late: 1, ..NOTHING },
     reaches: &[Witness::AssignedAgain, Witness::Overtaken],
@@ -101,7 +101,7 @@ pub const FAILOVER: GroupModel = GroupModel {
 };
 
 /// Processes of static members restart.
-pub const STATIC: GroupModel = GroupModel {
+pub(crate) const STATIC: GroupModel = GroupModel {
     name: "group-static",
     generations: 2,
     are_static: true,

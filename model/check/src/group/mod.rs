@@ -39,9 +39,7 @@ mod turn;
 pub(super) mod words;
 
 pub use actions::Action;
-pub use config::{
-    BREAKS, FAILOVER, GroupModel, LATE_REQUESTS, MEMBERS, STATIC, configurations, mutations,
-};
+pub use config::{FAILOVER, GroupModel, MEMBERS, configurations, mutations};
 pub use state::{Budget, State};
 
 use crate::frame::{model, properties};

@@ -178,7 +178,7 @@ impl State {
 
 impl Client {
     /// Whether its process runs and does more than send heartbeats.
-    pub fn is_working(&self) -> bool {
+    pub(crate) fn is_working(&self) -> bool {
         matches!(self.phase, Phase::Joins | Phase::Syncs | Phase::Works)
     }
 
@@ -188,7 +188,7 @@ impl Client {
     }
 
     /// Whether it is waiting for no response, and has none to handle.
-    pub fn is_free(&self) -> bool {
+    pub(crate) fn is_free(&self) -> bool {
         !self.waits && self.response.is_none()
     }
 }

@@ -10,7 +10,7 @@ use super::config::{LevelsModel, NEW, OLD};
 use super::state::{BROKER, CLUSTER, LEADER, State, VOTER, id};
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Action {
+pub(crate) enum Action {
     /// A process ends. `keeps_log`: the leader's uncommitted records will be committed.
     Stop {
         node: usize,
@@ -29,7 +29,7 @@ pub enum Action {
 }
 
 impl State {
-    pub fn list_actions(&self, actions: &mut Vec<Action>) {
+    pub(crate) fn list_actions(&self, actions: &mut Vec<Action>) {
         let leader = self.nodes[LEADER].release;
         for (node, it) in self.nodes.iter().enumerate() {
             if it.release.is_none() {
@@ -60,7 +60,7 @@ impl State {
         }
     }
 
-    pub fn apply(&mut self, model: &LevelsModel, action: Action) {
+    pub(crate) fn apply(&mut self, model: &LevelsModel, action: Action) {
         match action {
             Action::Stop { node, keeps_log } => self.stop(node, keeps_log),
             Action::Start { node, release } => {

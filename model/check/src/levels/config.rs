@@ -10,7 +10,7 @@ pub(super) const NEW: FormatLevel = FormatLevel(OLD.0 + 1);
 
 /// One configuration of the model.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct LevelsModel {
+pub(crate) struct LevelsModel {
     pub name: &'static str,
     pub rules: Mutated,
     /// How often processes end.
@@ -23,11 +23,11 @@ pub(super) const UPGRADE: LevelsModel =
     LevelsModel { name: "levels", rules: Mutated::SHIPPED, stops: 4, batches: 4 };
 
 /// The configurations that must hold.
-pub fn configurations() -> Vec<Configuration> {
+pub(crate) fn configurations() -> Vec<Configuration> {
     vec![configuration!(UPGRADE, Tier::Quick)]
 }
 
 /// Known bugs, each with a configuration that must find it.
-pub fn mutations() -> Vec<Mutation> {
+pub(crate) fn mutations() -> Vec<Mutation> {
     vec![mutation!(RaiseWithoutVoters, UPGRADE), mutation!(RaiseWithStoppedNode, UPGRADE)]
 }

@@ -13,9 +13,9 @@ mod invariants;
 mod negative_controls;
 mod state;
 
-pub use actions::Action;
-pub use config::{LevelsModel, configurations, mutations};
-pub use state::State;
+pub(crate) use actions::Action;
+pub(crate) use config::{LevelsModel, configurations, mutations};
+pub(crate) use state::State;
 
 use crate::frame::{model, properties};
 use invariants::{INVARIANTS, WITNESSES};

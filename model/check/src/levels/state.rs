@@ -20,7 +20,7 @@ pub(super) fn id(node: usize) -> NodeId {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct State {
+pub(crate) struct State {
     pub nodes: [Node; 3],
     /// That of the leader's process.
     pub controller: Option<Controller<Mutated>>,
@@ -32,7 +32,7 @@ pub struct State {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct Node {
+pub(crate) struct Node {
     /// The newest level of its process, if one runs.
     pub release: Option<FormatLevel>,
     /// It has a link with the leader. The leader itself has one while it runs.
@@ -43,7 +43,7 @@ pub struct Node {
 
 /// What was wrong at the moment of a decision.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Broken {
+pub(crate) enum Broken {
     Own,
     Unreadable,
     EarlyRaise,
@@ -55,7 +55,7 @@ pub(super) fn raises(record: &Record) -> bool {
 
 impl State {
     /// A fresh cluster of the old release, without links.
-    pub fn initial(model: &LevelsModel) -> State {
+    pub(crate) fn initial(model: &LevelsModel) -> State {
         let node = Node { release: Some(OLD), is_linked: false, stored: OLD };
         let (stops_left, log) = (model.stops, Vec::new());
         let mut state = State {
@@ -71,12 +71,12 @@ impl State {
         state
     }
 
-    pub fn records(&self) -> impl Iterator<Item = &Record> {
+    pub(crate) fn records(&self) -> impl Iterator<Item = &Record> {
         self.log.iter().flatten()
     }
 
     /// A new process of the leader replays its whole log, and becomes active.
-    pub fn lead(&mut self, model: &LevelsModel, newest: FormatLevel) {
+    pub(crate) fn lead(&mut self, model: &LevelsModel, newest: FormatLevel) {
         let defaults = ControllerDefaults { auto_leader_rebalance: false, ..Default::default() };
         self.controller = Some(Controller::with_rules(id(LEADER), CLUSTER, defaults, model.rules));
         self.nodes[LEADER].is_linked = true;
@@ -92,7 +92,7 @@ impl State {
     }
 
     /// The leader commits and replays a batch, and closes the links that its level no longer allows.
-    pub fn commit(&mut self) {
+    pub(crate) fn commit(&mut self) {
         let base = Offset(self.log[..self.committed].iter().map(Vec::len).sum::<usize>() as i64);
         let records = self.log[self.committed].clone();
         self.committed += 1;
@@ -106,29 +106,29 @@ impl State {
     }
 
     /// The node replays what is committed. A release that knows the level stores it.
-    pub fn replay(&mut self, node: usize) {
+    pub(crate) fn replay(&mut self, node: usize) {
         let is_raised = self.log[..self.committed].iter().flatten().any(raises);
         if is_raised && self.nodes[node].release == Some(NEW) {
             self.nodes[node].stored = NEW;
         }
     }
 
-    pub fn is_admitted(&self, node: usize) -> bool {
+    pub(crate) fn is_admitted(&self, node: usize) -> bool {
         self.nodes[node].release >= Some(self.nodes[LEADER].stored)
     }
 
-    pub fn is_member(&self, node: usize) -> bool {
+    pub(crate) fn is_member(&self, node: usize) -> bool {
         node != BROKER || self.controller.iter().any(|it| it.latest().broker(id(node)).is_some())
     }
 
-    pub fn unlink(&mut self, node: usize) {
+    pub(crate) fn unlink(&mut self, node: usize) {
         if std::mem::take(&mut self.nodes[node].is_linked) {
             let is_member = self.is_member(node);
             self.step(Event::Notice(Notice::Unlinked { node: id(node), is_member }));
         }
     }
 
-    pub fn step(&mut self, event: Event) {
+    pub(crate) fn step(&mut self, event: Event) {
         let mut effects = Vec::new();
         self.controller.iter_mut().for_each(|it| it.step(event.clone(), &mut effects));
         for effect in effects {

@@ -6,7 +6,7 @@ use super::state::{Speaks, State, Step};
 
 /// One step.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Action {
+pub(crate) enum Action {
     Start(Speaks),
     /// The client sends its next request.
     Send(Speaks),
@@ -18,7 +18,7 @@ pub enum Action {
 }
 
 impl State {
-    pub fn list_actions(&self, all: &mut Vec<Action>) {
+    pub(crate) fn list_actions(&self, all: &mut Vec<Action>) {
         for speaks in [Speaks::Classic, Speaks::Consumer] {
             let (is_on, waits, has_response) = match speaks {
                 Speaks::Classic => {

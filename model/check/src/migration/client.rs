@@ -12,7 +12,7 @@ use super::state::{Classic, Received, Speaks, Step, id};
 impl Classic {
     /// `is_cooperative`: it goes on to read its partitions while it joins. `all` are the partitions
     /// of the topic.
-    pub fn next(&mut self, is_cooperative: bool, all: Bits) -> Request {
+    pub(crate) fn next(&mut self, is_cooperative: bool, all: Bits) -> Request {
         if self.step == Step::Join && !is_cooperative {
             self.owns = 0;
         }
@@ -54,7 +54,7 @@ impl Classic {
         }
     }
 
-    pub fn receive(&mut self, received: Received) {
+    pub(crate) fn receive(&mut self, received: Received) {
         match received {
             Received::Joined { generation, leads } => {
                 (self.has_id, self.generation, self.leads) = (true, generation, leads);

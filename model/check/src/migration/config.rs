@@ -7,7 +7,7 @@ use super::state::Budget;
 
 /// One configuration of the model.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct MigrationModel {
+pub(crate) struct MigrationModel {
     pub name: &'static str,
     pub rules: Mutated,
     pub partitions: u8,
@@ -33,12 +33,12 @@ pub(super) const COOPERATIVE: MigrationModel =
     MigrationModel { name: "migration-cooperative", is_cooperative: true, ..EAGER };
 
 /// The configurations that must hold.
-pub fn configurations() -> Vec<Configuration> {
+pub(crate) fn configurations() -> Vec<Configuration> {
     let own = vec![configuration!(EAGER, Tier::Quick), configuration!(COOPERATIVE, Tier::Quick)];
     [own, of_migration()].concat()
 }
 
 /// Known bugs, each with a configuration that must find it.
-pub fn mutations() -> Vec<Mutation> {
+pub(crate) fn mutations() -> Vec<Mutation> {
     vec![mutation!(UpgradeNeedsAssignment, EAGER)]
 }

@@ -17,9 +17,9 @@ mod settles;
 mod state;
 mod turn;
 
-pub use actions::Action;
-pub use config::{MigrationModel, configurations, mutations};
-pub use state::{Budget, State};
+pub(crate) use actions::Action;
+pub(crate) use config::{MigrationModel, configurations, mutations};
+pub(crate) use state::State;
 
 use crate::frame::{model, properties};
 use invariants::{INVARIANTS, WITNESSES};

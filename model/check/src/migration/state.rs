@@ -8,13 +8,13 @@ use kraft_model::group::{ClassicGroup, ConsumerGroup, GroupCoordinator};
 
 /// The protocol of a client, which is its name in this model.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Speaks {
+pub(crate) enum Speaks {
     Classic,
     Consumer,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct State {
+pub(crate) struct State {
     pub machine: Shared<GroupCoordinator<Mutated>>,
     pub classic: Classic,
     pub consumer: Client,
@@ -24,7 +24,7 @@ pub struct State {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Broken {
+pub(crate) enum Broken {
     /// The coordinator has reported it.
     Own,
     /// A client was refused because of its protocol, after which it fails.
@@ -33,7 +33,7 @@ pub enum Broken {
 
 /// A consumer of the classic protocol, and its view of the group.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
-pub struct Classic {
+pub(crate) struct Classic {
     pub step: Step,
     pub has_id: bool,
     pub generation: i8,
@@ -48,7 +48,7 @@ pub struct Classic {
 
 /// The next request of a classic client.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
-pub enum Step {
+pub(crate) enum Step {
     /// Its process does not run.
     #[default]
     Off,
@@ -59,7 +59,7 @@ pub enum Step {
 
 /// The part of a response that matters to a classic client.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Received {
+pub(crate) enum Received {
     Joined {
         generation: i8,
         leads: bool,
@@ -75,7 +75,7 @@ pub enum Received {
 
 /// The remaining part of each bound.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
-pub struct Budget {
+pub(crate) struct Budget {
     /// Running members whose session ends.
     pub silences: u8,
     pub leaves: u8,
@@ -83,23 +83,23 @@ pub struct Budget {
 
 impl State {
     /// The group, if it speaks the consumer protocol.
-    pub fn group(&self) -> Option<&ConsumerGroup> {
+    pub(crate) fn group(&self) -> Option<&ConsumerGroup> {
         self.machine.latest().consumer_group(GROUP)
     }
 
     /// The group, if it speaks the classic protocol.
-    pub fn live(&self) -> Option<&ClassicGroup> {
+    pub(crate) fn live(&self) -> Option<&ClassicGroup> {
         self.machine.live(GROUP)
     }
 
-    pub fn is_member(&self, speaks: Speaks) -> bool {
+    pub(crate) fn is_member(&self, speaks: Speaks) -> bool {
         let id = id(speaks);
         let in_classic = self.live().is_some_and(|group| group.members.contains_key(&id));
         in_classic || self.group().is_some_and(|group| group.member(&id).is_some())
     }
 
     /// The group epoch, or the generation.
-    pub fn epoch(&self) -> i32 {
+    pub(crate) fn epoch(&self) -> i32 {
         let generation = self.live().map_or(0, |group| group.generation);
         self.group().map_or(0, |group| group.epoch().epoch).max(generation)
     }

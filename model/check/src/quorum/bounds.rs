@@ -69,13 +69,13 @@ pub struct Bounds {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Reductions {
     /// Visit one of all states that differ only in the names of the nodes.
-    pub symmetry: bool,
+    pub(crate) symmetry: bool,
     /// Nothing else happens while a node stores its epoch and vote.
-    pub atomic_stores: bool,
+    pub(crate) atomic_stores: bool,
     /// Drop responses that their receivers will ignore.
-    pub ignored_responses: bool,
+    pub(crate) ignored_responses: bool,
     /// After the last crash, writes are on disk at once.
-    pub immediate_flushes: bool,
+    pub(crate) immediate_flushes: bool,
 }
 
 impl Reductions {

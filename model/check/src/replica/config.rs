@@ -95,7 +95,7 @@ pub const SHRINKS: ReplicaModel = ReplicaModel {
 };
 
 /// Late fetches and responses, one for each pair of brokers.
-pub const IN_FLIGHT: ReplicaModel = ReplicaModel {
+pub(crate) const IN_FLIGHT: ReplicaModel = ReplicaModel {
     name: "replica-in-flight",
     fetches_in_flight: true,
     left: Budget { fences: 1, ..NO_FAULTS.left },
@@ -105,7 +105,7 @@ pub const IN_FLIGHT: ReplicaModel = ReplicaModel {
 
 /// A new partition: its first leader may fail before the other replicas know it, and before anything is
 /// committed.
-pub const FRESH: ReplicaModel = ReplicaModel {
+pub(crate) const FRESH: ReplicaModel = ReplicaModel {
     name: "replica-fresh",
     is_fresh: true,
     left: Budget { appends: 1, fences: 1, lossy_stops: 1, ..NO_FAULTS.left },

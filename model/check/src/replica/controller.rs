@@ -109,7 +109,7 @@ impl Controller {
         self.forget_outdated_reports();
     }
 
-    pub fn reported_end(&self, broker: usize) -> Option<LogEnd> {
+    pub(crate) fn reported_end(&self, broker: usize) -> Option<LogEnd> {
         self.ends[broker]?.current(&self.partition, self.broker_epoch(broker))
     }
 
@@ -141,7 +141,7 @@ impl Controller {
     }
 
     /// B4: the registration changes first. Then a leader is elected if there is none.
-    pub fn unfence(&mut self, broker: usize, rules: Mutated) {
+    pub(crate) fn unfence(&mut self, broker: usize, rules: Mutated) {
         self.registrations[broker].fenced = false;
         if self.partition.leader.is_none() {
             self.apply(Cause::Elect(Election::Online), rules);
@@ -156,7 +156,7 @@ impl Controller {
     }
 
     /// D1: the same after a lost disk.
-    pub fn register_without_log(&mut self, broker: usize, rules: Mutated) {
+    pub(crate) fn register_without_log(&mut self, broker: usize, rules: Mutated) {
         let restart = Restart { has_log: false, has_any_loss: true, ..WITH_LOG };
         self.replace_process(broker, restart, true, rules);
     }
@@ -230,7 +230,7 @@ impl Controller {
     }
 
     /// Whether [`Controller::view`] equals `view`.
-    pub fn is_known_as(&self, view: &View) -> bool {
+    pub(crate) fn is_known_as(&self, view: &View) -> bool {
         view.partition == self.partition && view.brokers.iter().copied().eq(self.brokers())
     }
 

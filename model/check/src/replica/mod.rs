@@ -36,8 +36,7 @@ mod unlimited;
 
 pub use action::Action;
 pub use config::{
-    FAULTS, FLUSHED, FRESH, IN_FLIGHT, PAGE_CACHE, PRODUCER, RESTARTS, ReplicaModel, SHRINKS,
-    TRANSACTION,
+    FAULTS, FLUSHED, PAGE_CACHE, PRODUCER, RESTARTS, ReplicaModel, SHRINKS, TRANSACTION,
 };
 pub use shell::ShellBudget;
 pub use state::{Budget, State};

@@ -119,12 +119,12 @@ impl Broker {
         Broker { stop: None, replica: new_replica(index, rules, Offset::ZERO, &log), log }
     }
 
-    pub fn is_up(&self) -> bool {
+    pub(crate) fn is_up(&self) -> bool {
         self.stop.is_none()
     }
 
     /// Ends the process. Only the log and the checkpointed high watermark survive.
-    pub fn go_down(&mut self, index: usize, stop: Stop, checkpoint: Offset, rules: Mutated) {
+    pub(crate) fn go_down(&mut self, index: usize, stop: Stop, checkpoint: Offset, rules: Mutated) {
         let (start, is_intact) = (self.log.start(), stop == Stop::Clean);
         let high_watermark = initial_high_watermark(rules, checkpoint, start, is_intact);
         self.replica = new_replica(index, rules, high_watermark, &self.log);

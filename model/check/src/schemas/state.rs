@@ -49,7 +49,7 @@ pub struct Write {
     pub machine: Registrar<Mutated>,
     pub base: Offset,
     pub records: Vec<Record>,
-    pub is_appended: bool,
+    pub(crate) is_appended: bool,
 }
 
 /// What was wrong at the moment of a step.

@@ -22,7 +22,7 @@ pub struct Found {
     /// Whether the records of transactions are there once and in order.
     pub is_sorted: bool,
     /// Whether consumers see the decided transactions, and nothing else.
-    pub is_stable: bool,
+    pub(crate) is_stable: bool,
 }
 
 /// The state of a transaction's record in a partition.

@@ -67,7 +67,7 @@ impl Offsets {
         answers
     }
 
-    pub fn replicate(&mut self) -> Vec<Answer> {
+    pub(crate) fn replicate(&mut self) -> Vec<Answer> {
         self.commit(self.end())
     }
 

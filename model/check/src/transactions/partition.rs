@@ -35,7 +35,7 @@ pub enum Leader {
 pub struct Ask {
     pub transaction: u8,
     /// The producer's state at the leader before the coordinator was asked.
-    pub standing: ProducerStanding,
+    pub(crate) standing: ProducerStanding,
     /// With which the record may be appended now.
     pub origin: Option<Origin>,
 }
@@ -47,14 +47,14 @@ impl Partition {
     }
 
     /// Whether it has records of a transaction without a marker.
-    pub fn is_open(&self) -> bool {
+    pub(crate) fn is_open(&self) -> bool {
         self.leader.found().written.contains(&Written::Open)
     }
 }
 
 impl Leader {
     /// The producer's state at the leader. `None` if only its answer to a record shows this.
-    pub fn standing(&self, epoch: u8) -> Option<ProducerStanding> {
+    pub(crate) fn standing(&self, epoch: u8) -> Option<ProducerStanding> {
         match self {
             Leader::Records(it) => Some(it.standing(epoch)),
             Leader::Offsets(_) => None,
@@ -69,7 +69,7 @@ impl Leader {
     }
 
     /// The other replicas have fetched all records.
-    pub fn replicate(&mut self) -> Vec<Answer> {
+    pub(crate) fn replicate(&mut self) -> Vec<Answer> {
         match self {
             Leader::Records(it) => it.replicate(),
             Leader::Offsets(it) => it.replicate(),
@@ -100,7 +100,7 @@ impl Leader {
     }
 
     /// The number of records that other replicas may not have.
-    pub fn uncommitted(&self) -> u8 {
+    pub(crate) fn uncommitted(&self) -> u8 {
         self.end().since(self.committed()) as u8
     }
 

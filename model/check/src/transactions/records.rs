@@ -45,7 +45,7 @@ impl Records {
         records
     }
 
-    pub fn standing(&self, epoch: u8) -> ProducerStanding {
+    pub(crate) fn standing(&self, epoch: u8) -> ProducerStanding {
         self.replica.producers().standing(PRODUCER, producer(epoch).epoch)
     }
 
@@ -77,7 +77,7 @@ impl Records {
     }
 
     /// The follower has fetched all records.
-    pub fn replicate(&mut self) -> Vec<Answer> {
+    pub(crate) fn replicate(&mut self) -> Vec<Answer> {
         let position = FetchPosition {
             leader_epoch: self.replica.leader_epoch(),
             offset: self.log.end(),

@@ -98,7 +98,7 @@ pub struct Transaction {
     /// The sequence number of its records.
     pub sequence: u8,
     /// Whether its producer has taken that number back with the abort.
-    pub is_dropped: bool,
+    pub(crate) is_dropped: bool,
     /// Whether the producer has sent its records.
     pub is_sent: bool,
     /// The partitions that have acknowledged its record.
@@ -126,7 +126,7 @@ pub struct Sent {
 
 impl Transaction {
     /// Whether every partition has acknowledged its record.
-    pub fn is_written(&self) -> bool {
+    pub(crate) fn is_written(&self) -> bool {
         self.acknowledged.count_ones() as usize == PARTITIONS
     }
 }

@@ -306,7 +306,7 @@ impl Client {
         }
     }
 
-    pub fn own(&mut self, producer: Producer) {
+    pub(crate) fn own(&mut self, producer: Producer) {
         let epoch = producer.epoch.0 as u8;
         (self.phase, self.epoch) = (Phase::Ready, epoch);
         self.epochs |= 1 << epoch;

@@ -44,22 +44,22 @@ impl Draft {
         self.records.push(Record::Consumer { group: self.name.clone(), record });
     }
 
-    pub fn into_records(self) -> Vec<Record> {
+    pub(crate) fn into_records(self) -> Vec<Record> {
         self.records
     }
 
     /// Whether no failover can separate the records.
-    pub fn is_atomic(&self) -> bool {
+    pub(crate) fn is_atomic(&self) -> bool {
         fit::<GroupService>(&self.records)
     }
 
     /// Whether the log accepts each record. Half a batch is left, because the record of a member's
     /// present partitions can contain those of two targets.
-    pub fn is_storable(&self) -> bool {
+    pub(crate) fn is_storable(&self) -> bool {
         self.records.iter().all(|record| record.size() <= MAX_BATCH_BYTES / 2)
     }
 
-    pub fn set_subscriber(&mut self, member: &str, subscriber: Subscriber) {
+    pub(crate) fn set_subscriber(&mut self, member: &str, subscriber: Subscriber) {
         let member = member.to_owned();
         self.write(ConsumerRecord::Member { member, subscriber: Some(subscriber) });
     }
@@ -69,7 +69,7 @@ impl Draft {
     }
 
     /// N6: begins a group epoch, in which the partitions are assigned again.
-    pub fn begin_epoch(&mut self, topics: &Topics) {
+    pub(crate) fn begin_epoch(&mut self, topics: &Topics) {
         let epoch = self.group.epoch().epoch.saturating_add(1);
         let topics = topics.digest_of(self.group.topics());
         self.write(ConsumerRecord::Epoch(Some(GroupEpoch { epoch, topics })));
@@ -101,7 +101,7 @@ impl Draft {
     }
 
     /// Deletes the records of a member.
-    pub fn erase(&mut self, member: &str) {
+    pub(crate) fn erase(&mut self, member: &str) {
         let member = member.to_owned();
         self.write(ConsumerRecord::Current { member: member.clone(), current: None });
         self.write(ConsumerRecord::Target { member: member.clone(), partitions: None });
@@ -133,7 +133,7 @@ impl Draft {
     }
 
     /// Deletes patterns that no member uses.
-    pub fn forget_patterns(&mut self) {
+    pub(crate) fn forget_patterns(&mut self) {
         let used = self.group.used_patterns();
         let unused = self.group.patterns().filter(|pattern| !used.contains(pattern));
         for pattern in unused.map(str::to_owned).collect::<Vec<_>>() {

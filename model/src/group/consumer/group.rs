@@ -1,6 +1,6 @@
 //! A group of the consumer protocol, as its records describe it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::collect::CollectByInsert;
@@ -57,7 +57,7 @@ pub struct Consumer<'a> {
 
 impl Consumer<'_> {
     /// The error for a request with an epoch that the member does not have.
-    pub fn stale_epoch(&self) -> ErrorCode {
+    pub(crate) fn stale_epoch(&self) -> ErrorCode {
         match self.subscriber.classic {
             Some(_) => ErrorCode::IllegalGeneration,
             None => ErrorCode::StaleMemberEpoch,
@@ -153,17 +153,12 @@ impl ConsumerGroup {
         self.tally.instances.first(instance).map(|id| &**id)
     }
 
-    /// The static members by their instance ids.
-    pub fn static_members(&self) -> BTreeMap<&str, &str> {
-        self.tally.instances.names()
-    }
-
     pub fn pattern(&self, pattern: &str) -> Option<&ResolvedPattern> {
         self.patterns.get(pattern).map(|resolved| &**resolved)
     }
 
     /// Whether a member subscribes by the pattern.
-    pub fn is_used(&self, pattern: &str) -> bool {
+    pub(crate) fn is_used(&self, pattern: &str) -> bool {
         self.tally.patterns.of(pattern) > 0
     }
 
@@ -172,12 +167,12 @@ impl ConsumerGroup {
     }
 
     /// The patterns by which members subscribe.
-    pub fn used_patterns(&self) -> BTreeSet<&str> {
+    pub(crate) fn used_patterns(&self) -> BTreeSet<&str> {
         self.tally.patterns.keys().map(|pattern| &**pattern).collect_by_insert()
     }
 
     /// The topics that the member names, and those that match its pattern.
-    pub fn topics_of<'a>(&'a self, member: &'a Subscriber) -> BTreeSet<&'a str> {
+    pub(crate) fn topics_of<'a>(&'a self, member: &'a Subscriber) -> BTreeSet<&'a str> {
         let pattern = member.pattern.as_deref().and_then(|pattern| self.pattern(pattern));
         let matching = pattern.into_iter().flat_map(|resolved| &resolved.topics);
         member.topics.iter().chain(matching).map(String::as_str).collect_by_insert()
@@ -201,7 +196,7 @@ impl ConsumerGroup {
     }
 
     /// The number of topics, counted for each member.
-    pub fn subscriptions(&self) -> usize {
+    pub(crate) fn subscriptions(&self) -> usize {
         let named = self.tally.topics.iter().map(|(_, members)| members);
         let matching = self.tally.patterns.iter().map(|(pattern, members)| {
             members * self.pattern(pattern).map_or(0, |resolved| resolved.topics.len())
@@ -241,7 +236,7 @@ impl ConsumerGroup {
     }
 
     /// Whether all records of the group are deleted.
-    pub fn is_gone(&self) -> bool {
+    pub(crate) fn is_gone(&self) -> bool {
         self.epoch.is_none()
             && self.assignment == AssignmentEpoch::default()
             && self.members.is_empty()

@@ -35,7 +35,7 @@ impl Held {
     }
 
     /// G18: whether a JoinGroup request on this connection may be a late one of the member.
-    pub fn refuse_join_as_late(&mut self, accepted: u64, rules: impl Rules) -> bool {
+    pub(crate) fn refuse_join_as_late(&mut self, accepted: u64, rules: impl Rules) -> bool {
         refuse_once(accepted, self.accepted, &mut self.refused_on, rules)
     }
 
@@ -101,7 +101,7 @@ impl Held {
     }
 
     /// The partitions that the client may be about to read, and has not reported yet.
-    pub fn unreported(&self) -> &Partitions {
+    pub(crate) fn unreported(&self) -> &Partitions {
         &self.unreported
     }
 }

@@ -9,7 +9,7 @@ use crate::group::service::{GroupService, Step};
 impl GroupService {
     /// N15: members have left or sent nothing for too long, or did not give their partitions up in
     /// time (N10). If only classic members remain, the group changes its protocol (N23).
-    pub fn remove_consumers<R: Rules>(
+    pub(crate) fn remove_consumers<R: Rules>(
         &self,
         active: &mut Active,
         group: &str,

@@ -26,7 +26,7 @@ impl ConsumerGroup {
 
     /// N8: the member's next step towards its target. `known` is the epoch of its client, and
     /// `held` the partitions that the client has reported.
-    pub fn reconcile(
+    pub(crate) fn reconcile(
         &self,
         id: &str,
         known: i32,

@@ -50,7 +50,7 @@ impl Sessions {
     }
 
     /// N4: refuses a heartbeat if the member has sent a later one on another connection.
-    pub fn check_order(
+    pub(crate) fn check_order(
         &self,
         heartbeat: &ConsumerHeartbeat,
         rules: impl Rules,
@@ -108,7 +108,7 @@ pub(crate) fn revocation_timer(group: &str, member: &str, consumer: Consumer<'_>
 
 impl GroupService {
     /// The time after which a silent member is removed. Classic members have chosen it.
-    pub fn session_timer(&self, group: &str, member: &str, consumer: Consumer<'_>) -> Timer {
+    pub(crate) fn session_timer(&self, group: &str, member: &str, consumer: Consumer<'_>) -> Timer {
         let own = consumer.subscriber.classic.as_ref().map(|classic| classic.session_timeout);
         let kind = consumer.process.map_or(GroupKind::Consumer, |_| GroupKind::Streams);
         session(group, member).after(own.unwrap_or(self.session_timeout(kind, group)))
@@ -116,7 +116,7 @@ impl GroupService {
 
     /// N6: begins an epoch in each group that subscribes to topics which have changed. Only groups
     /// that `may_read` them are compared, because that reads all their subscriptions.
-    pub fn topics_changed<R: Rules>(
+    pub(crate) fn topics_changed<R: Rules>(
         &self,
         may_read: impl Fn(&ConsumerGroup) -> bool,
         step: &mut Step<'_, R>,

@@ -65,7 +65,7 @@ impl Topics {
     }
 
     /// N6: a digest of these topics; 0 if none of them exists.
-    pub fn digest_of<'a>(&self, names: impl IntoIterator<Item = &'a str>) -> i64 {
+    pub(crate) fn digest_of<'a>(&self, names: impl IntoIterator<Item = &'a str>) -> i64 {
         let known = names.into_iter().filter_map(|name| self.known.get(name));
         known.fold(0, |sum: u64, topic| sum.wrapping_add(Digest::of(topic))) as i64
     }

@@ -19,7 +19,7 @@ use super::partitions::with_ids;
 impl GroupService {
     /// N22: the member does not wait for others. Its partitions follow with SyncGroup. Returns the
     /// request if the group has changed to the classic protocol with it (N23).
-    pub fn join_consumers<R: Rules>(
+    pub(crate) fn join_consumers<R: Rules>(
         &self,
         active: &mut Active,
         request: RequestId,

@@ -15,7 +15,7 @@ use super::partitions::assignment;
 impl GroupService {
     /// N22: responds to a member of the classic protocol, if its group speaks the other one.
     /// Returns all other requests.
-    pub fn serve_classic_member<R: Rules>(
+    pub(crate) fn serve_classic_member<R: Rules>(
         &self,
         active: &mut Active,
         id: RequestId,

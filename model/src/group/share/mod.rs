@@ -9,7 +9,7 @@ mod progress;
 mod request;
 
 pub use group::{Granted, ShareGroup, ShareMember, ShareRecord};
-pub use progress::{delete_share_group, forget_topics};
+pub(crate) use progress::{delete_share_group, forget_topics};
 pub use request::{
     DescribedShareMember, ShareGroupDescription, ShareHeartbeat, ShareOffset, ShareRequest,
     ShareResponse,

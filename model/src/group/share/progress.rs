@@ -121,7 +121,7 @@ pub(super) fn forget<R: Rules>(
 }
 
 /// These topics were deleted.
-pub fn forget_topics<R: Rules>(topics: &BTreeSet<TopicId>, step: &mut Step<'_, R>) {
+pub(crate) fn forget_topics<R: Rules>(topics: &BTreeSet<TopicId>, step: &mut Step<'_, R>) {
     for (name, group) in &step.latest().share_groups().clone() {
         append(name, tombstones_of(group, topics), step);
     }
@@ -131,7 +131,10 @@ fn tombstones_of(group: &ShareGroup, topics: &BTreeSet<TopicId>) -> Vec<ShareRec
     group.tombstones().filter(|it| it.topic().is_some_and(|id| topics.contains(&id))).collect()
 }
 
-pub fn delete_share_group<R: Rules>(name: &str, step: &mut Step<'_, R>) -> Result<(), ErrorCode> {
+pub(crate) fn delete_share_group<R: Rules>(
+    name: &str,
+    step: &mut Step<'_, R>,
+) -> Result<(), ErrorCode> {
     let records: Vec<_> = empty(existing(step.latest(), name)?)?.tombstones().collect();
     append(name, records, step);
     Ok(())

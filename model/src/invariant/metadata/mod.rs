@@ -61,40 +61,40 @@ pub fn violated_by(partition: &Partition) -> Option<&'static str> {
     PARTITION.iter().find(|(_, holds)| !holds(partition)).map(|&(name, _)| name)
 }
 
-pub fn lists_have_no_duplicates(partition: &Partition) -> bool {
+pub(crate) fn lists_have_no_duplicates(partition: &Partition) -> bool {
     let Partition { replicas, isr, elr, adding, removing, .. } = partition;
     let is_set =
         |nodes: &[NodeId]| nodes.iter().enumerate().all(|(at, node)| !nodes[..at].contains(node));
     [replicas, isr, elr, adding, removing].iter().all(|nodes| is_set(nodes))
 }
 
-pub fn isr_within_replicas(partition: &Partition) -> bool {
+pub(crate) fn isr_within_replicas(partition: &Partition) -> bool {
     partition.isr.is_subset(&partition.replicas)
 }
 
-pub fn elr_within_replicas(partition: &Partition) -> bool {
+pub(crate) fn elr_within_replicas(partition: &Partition) -> bool {
     partition.elr.is_subset(&partition.replicas)
 }
 
-pub fn isr_and_elr_disjoint(partition: &Partition) -> bool {
+pub(crate) fn isr_and_elr_disjoint(partition: &Partition) -> bool {
     partition.isr.iter().all(|member| !partition.elr.contains(member))
 }
 
-pub fn leader_in_isr(partition: &Partition) -> bool {
+pub(crate) fn leader_in_isr(partition: &Partition) -> bool {
     partition.leader.is_none_or(|leader| partition.isr.contains(&leader))
 }
 
-pub fn isr_has_a_leader(partition: &Partition) -> bool {
+pub(crate) fn isr_has_a_leader(partition: &Partition) -> bool {
     partition.isr.is_empty() || partition.leader.is_some()
 }
 
-pub fn last_known_while_leaderless(partition: &Partition) -> bool {
+pub(crate) fn last_known_while_leaderless(partition: &Partition) -> bool {
     let last = &partition.last_known_elr;
     last.is_empty()
         || (last.len() == 1 && last.is_subset(&partition.replicas) && partition.leader.is_none())
 }
 
-pub fn reassignment_within_replicas(partition: &Partition) -> bool {
+pub(crate) fn reassignment_within_replicas(partition: &Partition) -> bool {
     let Partition { replicas, adding, removing, .. } = partition;
     adding.is_subset(replicas)
         && removing.is_subset(replicas)
@@ -102,11 +102,11 @@ pub fn reassignment_within_replicas(partition: &Partition) -> bool {
         && removing.len() < replicas.len().max(1)
 }
 
-pub fn recovering_leader_is_alone(partition: &Partition) -> bool {
+pub(crate) fn recovering_leader_is_alone(partition: &Partition) -> bool {
     !partition.recovering || partition.isr.len() <= 1
 }
 
-pub fn partitions_are_valid(image: &Image) -> bool {
+pub(crate) fn partitions_are_valid(image: &Image) -> bool {
     image.partitions().all(|(_, partition)| violated_by(partition).is_none())
 }
 
@@ -116,7 +116,7 @@ pub fn isr_active(image: &Image) -> bool {
 }
 
 /// P6.
-pub fn no_elr_above_min_isr(image: &Image) -> bool {
+pub(crate) fn no_elr_above_min_isr(image: &Image) -> bool {
     image.topics.values().all(|topic| {
         let configured = image.policy(&topic.name, Policy { min_isr: 1, unclean: false }).min_isr;
         topic.partitions.values().all(|partition| {
@@ -126,17 +126,17 @@ pub fn no_elr_above_min_isr(image: &Image) -> bool {
     })
 }
 
-pub fn broker_epochs_unique(image: &Image) -> bool {
+pub(crate) fn broker_epochs_unique(image: &Image) -> bool {
     let epochs: BTreeSet<_> = image.brokers.values().map(|broker| broker.epoch).collect_by_insert();
     epochs.len() == image.brokers.len() && epochs.iter().all(|epoch| epoch.0 < image.end.0)
 }
 
-pub fn directories_unique(image: &Image) -> bool {
+pub(crate) fn directories_unique(image: &Image) -> bool {
     let all = || image.brokers.values().flat_map(|broker| &broker.directories);
     all().collect_by_insert::<BTreeSet<&_>>().len() == all().count()
 }
 
-pub fn topic_names_one_to_one(image: &Image) -> bool {
+pub(crate) fn topic_names_one_to_one(image: &Image) -> bool {
     image.topics.len() == image.topic_ids.len()
         && image
             .topics
@@ -153,31 +153,31 @@ fn common<'a>(
     before.partitions().filter_map(later)
 }
 
-pub fn partition_epochs_grow(before: &Image, after: &Image) -> bool {
+pub(crate) fn partition_epochs_grow(before: &Image, after: &Image) -> bool {
     common(before, after).all(|(was, is)| {
         was.leader_epoch <= is.leader_epoch && was.partition_epoch <= is.partition_epoch
     })
 }
 
-pub fn leader_epoch_names_leader(before: &Image, after: &Image) -> bool {
+pub(crate) fn leader_epoch_names_leader(before: &Image, after: &Image) -> bool {
     common(before, after)
         .all(|(was, is)| was.leader == is.leader || was.leader_epoch < is.leader_epoch)
 }
 
 /// There is one change without a record of the partition itself: clearing the ELR after
 /// min.insync.replicas was changed.
-pub fn partition_epoch_names_state(before: &Image, after: &Image) -> bool {
+pub(crate) fn partition_epoch_names_state(before: &Image, after: &Image) -> bool {
     common(before, after).all(|(was, is)| {
         let same = Partition { elr: is.elr, ..*was } == *is;
         same || was.partition_epoch < is.partition_epoch
     })
 }
 
-pub fn broker_epochs_grow(before: &Image, after: &Image) -> bool {
+pub(crate) fn broker_epochs_grow(before: &Image, after: &Image) -> bool {
     before.brokers.iter().all(|(&id, was)| after.epoch(id).is_none_or(|epoch| was.epoch <= epoch))
 }
 
-pub fn producer_ids_grow(before: &Image, after: &Image) -> bool {
+pub(crate) fn producer_ids_grow(before: &Image, after: &Image) -> bool {
     before.next_producer_id <= after.next_producer_id
 }
 

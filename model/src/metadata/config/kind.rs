@@ -50,7 +50,7 @@ const CLIENT_PROPERTIES: [&str; 6] = [
 
 impl Kind {
     /// Whether operators can append to the value and subtract from it.
-    pub fn is_list(self) -> bool {
+    pub(crate) fn is_list(self) -> bool {
         matches!(self, Kind::List | Kind::ListOf(_) | Kind::Throttles | Kind::ClientPatterns)
     }
 
@@ -170,7 +170,7 @@ pub(super) fn parse_double(value: &str) -> Option<f64> {
 }
 
 /// As Java's `Double.toString`.
-pub fn java_double(number: f64) -> String {
+pub(crate) fn java_double(number: f64) -> String {
     if number == 0.0 || (1e-3..1e7).contains(&number.abs()) {
         return format!("{number:?}");
     }

@@ -37,7 +37,7 @@ pub use group_keys::{
     CLIENT_METRICS_KEYS, CONSUMER_HEARTBEAT_INTERVAL, CONSUMER_SESSION_TIMEOUT, GROUP_KEYS,
     ResourceKey, check_group,
 };
-pub use kind::{Kind, duration_ms, elements, java_double, parse_bool};
+pub use kind::{Kind, duration_ms, elements, parse_bool};
 pub use node_keys::NODE_KEYS;
 pub use topic_keys::{
     HIDDEN_TOPIC_KEYS, INTERNAL_SEGMENT_BYTES, KEY_VALIDATION, MIRROR_SOURCE, REMOVED_TOPIC_KEYS,
@@ -252,7 +252,7 @@ fn checked_as(
 ///
 /// # Errors
 /// INVALID_CONFIG
-pub fn check_together<'a>(value: impl Fn(&str) -> Option<&'a str>) -> Result<(), Refusal> {
+pub(crate) fn check_together<'a>(value: impl Fn(&str) -> Option<&'a str>) -> Result<(), Refusal> {
     let [min, max] = ["min.compaction.lag.ms", "max.compaction.lag.ms"];
     let number = |name| value(name)?.trim().parse::<i64>().ok();
     match (number(min), number(max)) {

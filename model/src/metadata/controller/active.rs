@@ -31,7 +31,7 @@ pub struct Active {
 
 /// The data from a broker's heartbeats.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
-pub struct Session {
+pub(crate) struct Session {
     /// The end of the metadata that the broker has replayed.
     pub metadata_offset: Offset,
     /// The end of the metadata when its controlled shutdown began.
@@ -67,7 +67,11 @@ impl Active {
     }
 
     /// Renews the broker's session, because its process is alive.
-    pub fn touch<R: Rules>(&mut self, broker: NodeId, step: &mut Step<'_, R>) -> &mut Session {
+    pub(crate) fn touch<R: Rules>(
+        &mut self,
+        broker: NodeId,
+        step: &mut Step<'_, R>,
+    ) -> &mut Session {
         step.set_timer(Timer::Session(broker));
         self.balancer.heard(broker);
         self.sessions.entry(broker).or_default()

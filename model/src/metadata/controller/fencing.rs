@@ -11,7 +11,12 @@ use super::service::Step;
 
 impl<R: Rules> DecisionContext<R> {
     /// Fences a broker that is not fenced yet.
-    pub fn fence_broker(&self, broker: NodeId, reason: ShrinkReason, step: &mut Step<'_, R>) {
+    pub(crate) fn fence_broker(
+        &self,
+        broker: NodeId,
+        reason: ShrinkReason,
+        step: &mut Step<'_, R>,
+    ) {
         let registered = step.latest().broker(broker).filter(|broker| !broker.fenced);
         let Some(registered) = registered else { return };
         let records = self.fence(step.latest(), registered);
@@ -20,7 +25,7 @@ impl<R: Rules> DecisionContext<R> {
     }
 
     /// The bug that B3 forbids: fences two brokers with decisions based on the same image.
-    pub fn fence_two(&self, broker: NodeId, step: &mut Step<'_, R>) {
+    pub(crate) fn fence_two(&self, broker: NodeId, step: &mut Step<'_, R>) {
         let image = step.latest();
         let is_other = |it: &&Arc<Broker>| !it.fenced && it.id != broker;
         let other = image.brokers.values().find(is_other);
@@ -37,7 +42,7 @@ impl<R: Rules> DecisionContext<R> {
     }
 
     /// Removes the broker from every ISR. It then leads no partition.
-    pub fn leave_isrs(&self, image: &Image, broker: NodeId) -> Vec<Record> {
+    pub(crate) fn leave_isrs(&self, image: &Image, broker: NodeId) -> Vec<Record> {
         let is_member = |it: &Partition| it.isr.contains(&broker);
         self.change_all(image, image, &is_member, Cause::Left(broker)).collect()
     }

@@ -23,7 +23,7 @@ impl Links {
         }
     }
 
-    pub fn leads_to(&self, broker: NodeId, incarnation: Incarnation) -> bool {
+    pub(crate) fn leads_to(&self, broker: NodeId, incarnation: Incarnation) -> bool {
         self.0.get(&broker) == Some(&incarnation)
     }
 }

@@ -71,7 +71,7 @@ impl Brokers for Reported<'_> {
 
 impl LogEnds {
     /// Forgets the logs of partitions that have a leader again, or are deleted.
-    pub fn forget_past(&mut self, image: &Image) {
+    pub(crate) fn forget_past(&mut self, image: &Image) {
         self.0.retain(|(id, _), _| image.partition(*id).is_some_and(|it| it.leader.is_none()));
     }
 }

@@ -93,7 +93,7 @@ impl FaultyApi {
         FaultyApi::OffsetFetch,
     ];
 
-    pub const OF_SHARE_GROUPS: [FaultyApi; 2] =
+    pub(crate) const OF_SHARE_GROUPS: [FaultyApi; 2] =
         [FaultyApi::ShareFetch, FaultyApi::ShareAcknowledge];
 
     pub const OF_REGISTRY: [FaultyApi; 2] = [FaultyApi::RegisterSchema, FaultyApi::FetchSchema];
@@ -177,7 +177,7 @@ impl Orders {
     }
 
     /// Where a node reports the last generation that it has read.
-    pub fn seen_by(dir: &Path, node: i32) -> PathBuf {
+    pub(crate) fn seen_by(dir: &Path, node: i32) -> PathBuf {
         dir.join(format!("seen-{node}"))
     }
 

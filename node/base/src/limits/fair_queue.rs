@@ -47,7 +47,7 @@ impl Requester {
         QueueSlot { requester: self.clone(), _permit: None }
     }
 
-    pub fn has_places(&self) -> bool {
+    pub(crate) fn has_places(&self) -> bool {
         self.places.available_permits() < COORDINATOR_REQUESTS
     }
 

@@ -86,11 +86,11 @@ pub struct Row {
     /// The first and last version that are served.
     pub min: i16,
     pub max: i16,
-    pub advertised_from: i16,
+    pub(crate) advertised_from: i16,
     /// The first version with `legacy.clients.enable`.
-    pub legacy_from: i16,
-    pub is_for_controller: bool,
-    pub needs_client_id: bool,
+    pub(crate) legacy_from: i16,
+    pub(crate) is_for_controller: bool,
+    pub(crate) needs_client_id: bool,
     pub schema: Schema,
 }
 

@@ -11,13 +11,13 @@ use super::{Call, Context, Origin};
 use crate::access::{Auditor, Decision, Operation};
 
 impl Origin {
-    pub fn subject(&self) -> Subject<'_> {
+    pub(crate) fn subject(&self) -> Subject<'_> {
         Subject { principal: &self.principal, address: self.address, listener: &self.listener }
     }
 }
 
 impl Context {
-    pub fn is_audited(&self) -> bool {
+    pub(crate) fn is_audited(&self) -> bool {
         self.is_audited
     }
 }

@@ -41,7 +41,7 @@ impl Cluster<'_> {
 
     /// # Errors
     /// TOPIC_AUTHORIZATION_FAILED or UNKNOWN_TOPIC_ID
-    pub fn topic_by_id(
+    pub(crate) fn topic_by_id(
         &self,
         operation: Operation,
         id: TopicId,
@@ -55,7 +55,10 @@ impl Cluster<'_> {
     ///
     /// # Errors
     /// TOPIC_AUTHORIZATION_FAILED or UNKNOWN_TOPIC_ID
-    pub fn topic_to_delete(&self, topic: &TopicRef) -> Result<Granted<Option<TopicId>>, ErrorCode> {
+    pub(crate) fn topic_to_delete(
+        &self,
+        topic: &TopicRef,
+    ) -> Result<Granted<Option<TopicId>>, ErrorCode> {
         let name = match topic {
             TopicRef::Name(name) => name.as_str(),
             TopicRef::Id(id) => &self.image.topic(*id).ok_or(ErrorCode::UnknownTopicId)?.name,
@@ -74,7 +77,7 @@ impl Cluster<'_> {
     ///
     /// # Errors
     /// Those of [`Cluster::topic`] and [`Cluster::topic_by_id`]
-    pub fn requested_topic(
+    pub(crate) fn requested_topic(
         &self,
         operation: Operation,
         name: &str,
@@ -91,7 +94,7 @@ impl Cluster<'_> {
     }
 
     /// The memory that all ACLs take.
-    pub fn acl_bytes(&self) -> usize {
+    pub(crate) fn acl_bytes(&self) -> usize {
         self.image.acls.bytes()
     }
 
@@ -100,7 +103,7 @@ impl Cluster<'_> {
     }
 
     /// The number of entities with quotas.
-    pub fn quota_count(&self) -> usize {
+    pub(crate) fn quota_count(&self) -> usize {
         self.image.quotas.len()
     }
 
@@ -111,7 +114,7 @@ impl Cluster<'_> {
 
     /// F3: the replica in the client's rack, if this broker leads the partition from another rack.
     /// A replica in the ISR has all records that a consumer can read.
-    pub fn nearer_replica(&self, id: TopicPartition, rack: &str) -> Option<NodeId> {
+    pub(crate) fn nearer_replica(&self, id: TopicPartition, rack: &str) -> Option<NodeId> {
         let config = self.call.config();
         if !config.rack_aware_reads || rack.is_empty() {
             return None;
@@ -135,17 +138,17 @@ impl Cluster<'_> {
     }
 
     /// All topics, for requests that concern the whole cluster.
-    pub fn every_topic(&self, _: Granted<WholeCluster>) -> impl Iterator<Item = &Topic> {
+    pub(crate) fn every_topic(&self, _: Granted<WholeCluster>) -> impl Iterator<Item = &Topic> {
         self.image.topics.values().map(AsRef::as_ref)
     }
 
     /// Any topic, for requests that concern the whole cluster.
-    pub fn any_topic(&self, _: Granted<WholeCluster>, name: &str) -> Option<&Topic> {
+    pub(crate) fn any_topic(&self, _: Granted<WholeCluster>, name: &str) -> Option<&Topic> {
         self.by_name(name)
     }
 
     /// The name of any topic, for requests that concern the whole cluster.
-    pub fn name_of(&self, _: Granted<WholeCluster>, id: TopicId) -> Option<&str> {
+    pub(crate) fn name_of(&self, _: Granted<WholeCluster>, id: TopicId) -> Option<&str> {
         self.image.topics.get(&id).map(|topic| &*topic.name)
     }
 
@@ -154,12 +157,12 @@ impl Cluster<'_> {
         self.image.users.keys().map(|(user, _)| user.as_str())
     }
 
-    pub fn user_count(&self) -> usize {
+    pub(crate) fn user_count(&self) -> usize {
         self.image.users.len()
     }
 
     /// A user's passwords, at most one for each mechanism.
-    pub fn credentials(
+    pub(crate) fn credentials(
         &self,
         _: Granted<WholeCluster>,
         user: &str,
@@ -176,12 +179,12 @@ impl Cluster<'_> {
         self.image.topics.get(id).map(AsRef::as_ref)
     }
 
-    pub fn topic_count(&self) -> usize {
+    pub(crate) fn topic_count(&self) -> usize {
         self.image.topics.len()
     }
 
     /// The memory for the names of all topics and configured resources, with `each` bytes more for each.
-    pub fn resource_bytes(&self, each: usize) -> usize {
+    pub(crate) fn resource_bytes(&self, each: usize) -> usize {
         let configured = self.image.configs.keys().map(|(_, name)| name.len());
         self.image
             .topic_ids
@@ -192,7 +195,7 @@ impl Cluster<'_> {
             .sum()
     }
 
-    pub fn partition_count(&self) -> usize {
+    pub(crate) fn partition_count(&self) -> usize {
         self.image.topics.values().map(|topic| topic.partitions.len()).sum()
     }
 
@@ -207,7 +210,7 @@ impl Cluster<'_> {
 
     /// Whether Metadata responses contain the broker: it is unfenced, was until recently, or is the one that
     /// responds. Clients replace the addresses that they know by this list, so it must lead them back here.
-    pub fn is_listed(&self, broker: &Broker) -> bool {
+    pub(crate) fn is_listed(&self, broker: &Broker) -> bool {
         broker.id == self.call.config().node_id || self.call.context.backend.is_listed(broker)
     }
 
@@ -231,7 +234,7 @@ impl Cluster<'_> {
     }
 
     /// Whether the client can reach the broker: it is unfenced, and has the client's listener.
-    pub fn is_reachable(&self, id: NodeId) -> bool {
+    pub(crate) fn is_reachable(&self, id: NodeId) -> bool {
         self.broker(id).is_some_and(|broker| !broker.fenced && self.endpoint(broker).is_some())
     }
 
@@ -241,7 +244,7 @@ impl Cluster<'_> {
     }
 
     /// The level of a feature that is in force.
-    pub fn level_of(&self, feature: &Feature) -> i16 {
+    pub(crate) fn level_of(&self, feature: &Feature) -> i16 {
         feature.finalized(&self.image, self.call.config().voters.is_empty())
     }
 
@@ -256,7 +259,7 @@ impl Cluster<'_> {
     }
 
     /// The rules of the topic's configuration for batches.
-    pub fn rules(&self, topic: &Granted<&Topic>) -> TopicRules {
+    pub(crate) fn rules(&self, topic: &Granted<&Topic>) -> TopicRules {
         self.call.context.rules.of(topic, &self.image, self.call.config())
     }
 }

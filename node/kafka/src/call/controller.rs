@@ -210,7 +210,7 @@ impl Call {
         self.controller(request, timeout).await
     }
 
-    pub async fn reassign_partitions(
+    pub(crate) async fn reassign_partitions(
         &self,
         partitions: Granted<Vec<ReassignPartition>>,
         timeout: Duration,
@@ -252,7 +252,7 @@ impl Call {
     }
 
     /// The results are in the order of the changes.
-    pub async fn alter_quotas(
+    pub(crate) async fn alter_quotas(
         &self,
         changes: Granted<Vec<QuotaChange>>,
         validate_only: bool,
@@ -270,7 +270,10 @@ impl Call {
         Ok(results)
     }
 
-    pub async fn create_acls(&self, acls: Granted<Vec<Acl>>) -> Results<Result<(), Refusal>> {
+    pub(crate) async fn create_acls(
+        &self,
+        acls: Granted<Vec<Acl>>,
+    ) -> Results<Result<(), Refusal>> {
         let acls = acls.into_inner();
         if acls.is_empty() {
             return Ok(Vec::new());
@@ -283,7 +286,7 @@ impl Call {
     }
 
     /// Returns the deleted ACLs of each filter.
-    pub async fn delete_acls(&self, filters: Granted<Vec<AclFilter>>) -> Results<Vec<Acl>> {
+    pub(crate) async fn delete_acls(&self, filters: Granted<Vec<AclFilter>>) -> Results<Vec<Acl>> {
         let request = requests::delete_acls(filters.into_inner());
         let deleted = self.controller(request, CONTROLLER_TIME).await??;
         let all = || deleted.iter().flatten();
@@ -292,7 +295,7 @@ impl Call {
     }
 
     /// Makes all updates or none.
-    pub async fn update_features(
+    pub(crate) async fn update_features(
         &self,
         updates: Granted<Vec<FeatureUpdate>>,
         validate_only: bool,
@@ -314,7 +317,7 @@ impl Call {
 
     /// The logs of a broker that is unregistered do not count any more. One that runs would come back at once, but
     /// partitions of which it has the only complete log would stay without a leader.
-    pub async fn unregister_broker(&self, broker: Granted<NodeId>) -> Result<(), Refusal> {
+    pub(crate) async fn unregister_broker(&self, broker: Granted<NodeId>) -> Result<(), Refusal> {
         if self.context.backend.image().broker(*broker).is_some_and(|broker| broker.is_active()) {
             let message = format!("Broker {} is running: stop it first", *broker);
             return Err(Refusal::new(ErrorCode::InvalidRequest, message));
@@ -344,7 +347,7 @@ impl Call {
     }
 
     /// Waits a moment for topics that another broker may just have created.
-    pub async fn wait_for_topics(&self, ids: &[TopicId]) {
+    pub(crate) async fn wait_for_topics(&self, ids: &[TopicId]) {
         self.wait_for(|image| ids.iter().all(|id| image.topics.contains_key(id))).await;
     }
 

@@ -74,7 +74,7 @@ impl Call {
     ///
     /// # Errors
     /// COORDINATOR_NOT_AVAILABLE, with the reason, which is also logged.
-    pub async fn ensure_coordinators(
+    pub(crate) async fn ensure_coordinators(
         &self,
         kind: CoordinatorKind,
         _: Granted<()>,

@@ -42,12 +42,12 @@ impl Call {
     }
 
     /// The client id as a group stores it.
-    pub fn member_client_id(&self) -> String {
+    pub(crate) fn member_client_id(&self) -> String {
         self.client_id().chars().take(MEMBER_CLIENT_ID).collect()
     }
 
     /// Waits until the group has a new generation.
-    pub async fn join_group(&self, join: Granted<Join>) -> Result<Joined, JoinError> {
+    pub(crate) async fn join_group(&self, join: Granted<Join>) -> Result<Joined, JoinError> {
         let join = join.into_inner();
         let (group, protocols) = (join.group.clone(), join.protocols.iter());
         let bytes =
@@ -64,7 +64,7 @@ impl Call {
     }
 
     /// Waits until the group's leader has assigned the partitions.
-    pub async fn sync_group(&self, sync: Granted<Sync>) -> Result<Synced, ErrorCode> {
+    pub(crate) async fn sync_group(&self, sync: Granted<Sync>) -> Result<Synced, ErrorCode> {
         let sync = sync.into_inner();
         let (group, assignments) = (sync.caller.group.clone(), sync.assignments.iter());
         let bytes =
@@ -89,7 +89,10 @@ impl Call {
     }
 
     /// The results are in the order of the members.
-    pub async fn leave_group(&self, leave: Granted<Leave>) -> Result<Vec<Outcome>, ErrorCode> {
+    pub(crate) async fn leave_group(
+        &self,
+        leave: Granted<Leave>,
+    ) -> Result<Vec<Outcome>, ErrorCode> {
         let leave = leave.into_inner();
         let group = leave.group.clone();
         expect_answer!(self.ask(&group, Request::Leave(leave)).await, Leave)
@@ -105,7 +108,7 @@ impl Call {
         expect_answer!(self.ask(&group, Request::CommitOffsets(offsets)).await, CommitOffsets)
     }
 
-    pub async fn fetch_offsets(
+    pub(crate) async fn fetch_offsets(
         &self,
         wanted: Granted<FetchOffsets>,
     ) -> Result<Vec<FetchedTopic>, ErrorCode> {
@@ -119,7 +122,7 @@ impl Call {
     }
 
     /// The results are in the order of the partitions.
-    pub async fn delete_offsets(
+    pub(crate) async fn delete_offsets(
         &self,
         group: Granted<&str>,
         partitions: Vec<Granted<(String, i32)>>,
@@ -129,12 +132,12 @@ impl Call {
         expect_answer!(self.ask(&group, request).await, DeleteOffsets)
     }
 
-    pub async fn delete_group(&self, group: Granted<&str>) -> Result<(), ErrorCode> {
+    pub(crate) async fn delete_group(&self, group: Granted<&str>) -> Result<(), ErrorCode> {
         let request = Request::DeleteGroup { group: (*group).to_owned() };
         expect_answer!(self.ask(&group, request).await, DeleteGroup)
     }
 
-    pub async fn describe_group(
+    pub(crate) async fn describe_group(
         &self,
         group: Granted<&str>,
     ) -> Result<GroupDescription, ErrorCode> {
@@ -143,7 +146,7 @@ impl Call {
     }
 
     /// The response of the coordinator to a member of the consumer protocol.
-    pub async fn consumer_heartbeat(
+    pub(crate) async fn consumer_heartbeat(
         &self,
         heartbeat: Granted<ConsumerHeartbeat>,
     ) -> Result<Beat, ErrorCode> {
@@ -157,7 +160,7 @@ impl Call {
 
     /// Says which of the topics of this `version` match a pattern by which members of the group
     /// subscribe.
-    pub async fn resolve_pattern(
+    pub(crate) async fn resolve_pattern(
         &self,
         group: Granted<&str>,
         pattern: String,
@@ -169,7 +172,7 @@ impl Call {
         self.ask(&group, request).await.map(drop)
     }
 
-    pub async fn describe_consumer_group(
+    pub(crate) async fn describe_consumer_group(
         &self,
         group: Granted<&str>,
     ) -> Result<ConsumerGroupDescription, ErrorCode> {
@@ -177,7 +180,7 @@ impl Call {
         expect_answer!(self.ask(&group, request).await, DescribeConsumerGroup)
     }
 
-    pub async fn share_group(
+    pub(crate) async fn share_group(
         &self,
         group: Granted<&str>,
         request: ShareRequest,
@@ -198,7 +201,7 @@ impl Call {
         }
     }
 
-    pub async fn streams_heartbeat(
+    pub(crate) async fn streams_heartbeat(
         &self,
         heartbeat: Granted<StreamsHeartbeat>,
     ) -> Result<StreamsBeat, Refusal> {
@@ -211,7 +214,7 @@ impl Call {
         }
     }
 
-    pub async fn describe_streams_group(
+    pub(crate) async fn describe_streams_group(
         &self,
         group: Granted<&str>,
     ) -> Result<StreamsGroupDescription, Refusal> {
@@ -223,7 +226,7 @@ impl Call {
     }
 
     /// Says whether the name belongs to another type of group than the `wanted` one.
-    pub async fn not_found(&self, group: Granted<&str>, wanted: GroupKind) -> Refusal {
+    pub(crate) async fn not_found(&self, group: Granted<&str>, wanted: GroupKind) -> Refusal {
         let name = *group;
         let message = match self.ask(name, Request::Exists { group: name.to_owned() }).await {
             Ok(Response::Exists(true)) => format!("Group {name} is not a {} group.", wanted.name()),

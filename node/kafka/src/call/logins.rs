@@ -7,7 +7,7 @@ use kraft_model::access::login::Input;
 use super::{Call, Context, Origin};
 
 impl Context {
-    pub fn session(&self) -> &Session {
+    pub(crate) fn session(&self) -> &Session {
         &self.origin.session
     }
 
@@ -31,14 +31,14 @@ impl Context {
     }
 
     /// The origin of the connection's requests, now that its client has logged in.
-    pub fn logged_in(&self) -> Option<Origin> {
+    pub(crate) fn logged_in(&self) -> Option<Origin> {
         let principal = Principal::user(&self.session().user()?);
         Some(Origin { principal, ..self.origin.clone() })
     }
 }
 
 impl Call {
-    pub fn session(&self) -> &Session {
+    pub(crate) fn session(&self) -> &Session {
         self.context.session()
     }
 

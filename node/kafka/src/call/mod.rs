@@ -38,9 +38,9 @@ use kraft_base::limits::memory::{Memory, RequestMemory};
 use kraft_base::partitions::Waits;
 use kraft_base::secure::sasl::Session;
 use kraft_config::NodeConfig;
+use kraft_model::ErrorCode;
 use kraft_model::access::{Client, Principal};
 use kraft_model::metadata::Refusal;
-use kraft_model::{ClusterId, ErrorCode};
 use tokio::sync::Mutex;
 
 pub(crate) use cluster::Cluster;
@@ -83,13 +83,13 @@ pub struct Context {
     rules: KnownRules,
     /// The connection's batches reach the log in the order of their requests, even if they have to
     /// wait.
-    pub produce_order: Arc<Mutex<()>>,
+    pub(crate) produce_order: Arc<Mutex<()>>,
     /// Only one Fetch of a connection waits or has a response in memory, and it has the session.
-    pub fetches: Arc<Mutex<Option<FetchSession>>>,
+    pub(crate) fetches: Arc<Mutex<Option<FetchSession>>>,
     pub waits: Rc<Waits>,
     /// The connection's.
     pub memory: Memory,
-    pub throttle: Throttle,
+    pub(crate) throttle: Throttle,
     pub(super) round_trip: RoundTrip,
     /// The client is librdkafka, and has not asked for metadata on this connection yet.
     pub(super) is_bootstrapping: Cell<bool>,
@@ -132,12 +132,12 @@ impl Context {
     }
 
     /// `legacy.clients.enable`
-    pub fn serves_legacy_clients(&self) -> bool {
+    pub(crate) fn serves_legacy_clients(&self) -> bool {
         self.backend.config().legacy_clients
     }
 
     /// Finds the quotas for the next request.
-    pub fn select_quotas(&self, client_id: &[u8]) {
+    pub(crate) fn select_quotas(&self, client_id: &[u8]) {
         self.throttle.select(&self.backend.image(), &self.client.principal, client_id);
     }
 }
@@ -150,7 +150,7 @@ pub struct Header {
     /// The version in which to answer.
     pub version: i16,
     /// The client requested a version that is newer than ours.
-    pub is_newer: bool,
+    pub(crate) is_newer: bool,
 }
 
 /// A request without its body.
@@ -160,7 +160,7 @@ pub struct Call {
     /// The version in which to answer.
     pub version: i16,
     /// The client requested a version that is newer than ours.
-    pub is_newer: bool,
+    pub(crate) is_newer: bool,
     api: &'static str,
     /// The hashes of the decisions that the audit log has. An API may ask several times.
     audited: RefCell<Option<HashSet<u64>>>,
@@ -211,7 +211,7 @@ impl Call {
     }
 
     /// The number of this connection, counted from 1 in the order in which they were accepted.
-    pub fn connection_number(&self) -> u64 {
+    pub(crate) fn connection_number(&self) -> u64 {
         self.context.origin.number
     }
 
@@ -230,10 +230,6 @@ impl Call {
         self.context.backend.now_ms()
     }
 
-    pub fn cluster_id(&self) -> ClusterId {
-        self.context.backend.cluster_id()
-    }
-
     /// The cluster's id as clients see it.
     pub fn cluster_name(&self) -> String {
         self.context.backend.cluster_name()
@@ -244,7 +240,7 @@ impl Call {
         self.context.origin.principal.name()
     }
 
-    pub fn is_anonymous(&self) -> bool {
+    pub(crate) fn is_anonymous(&self) -> bool {
         self.context.origin.principal == Principal::anonymous()
     }
 
@@ -255,13 +251,13 @@ impl Call {
 
     /// Whether the operation is allowed, without a line in the audit log: for the parts of a response that the
     /// client has not requested by name.
-    pub fn may(&self, operation: Operation, resource: Resource<'_>) -> bool {
+    pub(crate) fn may(&self, operation: Operation, resource: Resource<'_>) -> bool {
         self.asking().allows(operation, resource)
     }
 
     /// # Errors
     /// TOPIC_AUTHORIZATION_FAILED, whether the topic exists or not.
-    pub fn authorize_topic<'a>(
+    pub(crate) fn authorize_topic<'a>(
         &self,
         operation: Operation,
         name: &'a str,
@@ -273,7 +269,7 @@ impl Call {
     ///
     /// # Errors
     /// TOPIC_AUTHORIZATION_FAILED
-    pub fn authorize_topic_unasked<'a>(
+    pub(crate) fn authorize_topic_unasked<'a>(
         &self,
         operation: Operation,
         name: &'a str,
@@ -284,7 +280,7 @@ impl Call {
     /// # Errors
     /// GROUP_AUTHORIZATION_FAILED, whether the group exists or not. INVALID_GROUP_ID if the name is
     /// too long.
-    pub fn authorize_group<'a>(
+    pub(crate) fn authorize_group<'a>(
         &self,
         operation: Operation,
         name: &'a str,
@@ -300,7 +296,7 @@ impl Call {
     /// # Errors
     /// TRANSACTIONAL_ID_AUTHORIZATION_FAILED, whether the id exists or not. INVALID_REQUEST if it is too
     /// long.
-    pub fn authorize_transactional_id<'a>(
+    pub(crate) fn authorize_transactional_id<'a>(
         &self,
         operation: Operation,
         id: &'a str,
@@ -315,7 +311,7 @@ impl Call {
 
     /// # Errors
     /// CLUSTER_AUTHORIZATION_FAILED
-    pub fn authorize_cluster(
+    pub(crate) fn authorize_cluster(
         &self,
         operation: Operation,
     ) -> Result<Granted<WholeCluster>, ErrorCode> {
@@ -326,7 +322,7 @@ impl Call {
     ///
     /// # Errors
     /// CLUSTER_AUTHORIZATION_FAILED
-    pub fn authorize_idempotence(&self) -> Result<Granted<WholeCluster>, ErrorCode> {
+    pub(crate) fn authorize_idempotence(&self) -> Result<Granted<WholeCluster>, ErrorCode> {
         access::authorize_idempotence(self.asking())
     }
 
@@ -334,23 +330,26 @@ impl Call {
     ///
     /// # Errors
     /// TOPIC_AUTHORIZATION_FAILED
-    pub fn authorize_new_topic<'a>(&self, name: &'a str) -> Result<Granted<&'a str>, ErrorCode> {
+    pub(crate) fn authorize_new_topic<'a>(
+        &self,
+        name: &'a str,
+    ) -> Result<Granted<&'a str>, ErrorCode> {
         access::authorize_cluster_or_topic(self.asking(), Operation::Create, name)
     }
 
     /// The operations that the client may perform on a topic, as a bit field.
-    pub fn topic_operations(&self, name: &str) -> i32 {
+    pub(crate) fn topic_operations(&self, name: &str) -> i32 {
         access::authorized_operations(self.asking(), Resource::Topic(name))
     }
 
     /// The operations that the client may perform on a group, as a bit field.
-    pub fn group_operations(&self, name: &str) -> i32 {
+    pub(crate) fn group_operations(&self, name: &str) -> i32 {
         access::authorized_operations(self.asking(), Resource::Group(name))
     }
 
     /// The operations that the client may perform on the cluster, as a bit field. It is empty if
     /// the client may not describe the cluster.
-    pub fn cluster_operations(&self) -> i32 {
+    pub(crate) fn cluster_operations(&self) -> i32 {
         match self.may(Operation::Describe, Resource::Cluster) {
             true => access::authorized_operations(self.asking(), Resource::Cluster),
             false => 0,
@@ -358,7 +357,7 @@ impl Call {
     }
 
     /// Returns the request's memory. The handler no longer needs the request's frame.
-    pub fn release(&self) -> Option<RequestMemory> {
+    pub(crate) fn release(&self) -> Option<RequestMemory> {
         self.memory.take()
     }
 
@@ -369,7 +368,7 @@ impl Call {
     }
 
     /// Takes over the memory that was reserved for the response.
-    pub fn give_room(&self, room: Option<Taken>) {
+    pub(crate) fn give_room(&self, room: Option<Taken>) {
         self.room.replace(room);
     }
 
@@ -379,7 +378,7 @@ impl Call {
 
     /// For work whose cost the client chooses. `prepare` returns the work, which runs on another thread. Each user has one
     /// such work at a time, so it delays only its own requests.
-    pub async fn compute<T, W>(&self, prepare: impl FnOnce() -> W) -> Result<T, Refusal>
+    pub(crate) async fn compute<T, W>(&self, prepare: impl FnOnce() -> W) -> Result<T, Refusal>
     where
         T: Send + 'static,
         W: FnOnce() -> Result<T, Refusal> + Send + 'static,
@@ -393,17 +392,17 @@ impl Call {
 
     /// Reserves memory for a part of the response whose size was unknown at first. Without it the client has to try
     /// again: if it waited, it could wait for the responses behind its own.
-    pub fn has_room_for(&self, bytes: usize) -> bool {
+    pub(crate) fn has_room_for(&self, bytes: usize) -> bool {
         bytes <= FREE_ANSWER || self.reserve(bytes)
     }
 
     /// The same without the bytes that each response has for free.
-    pub fn reserve(&self, bytes: usize) -> bool {
+    pub(crate) fn reserve(&self, bytes: usize) -> bool {
         bytes == 0 || self.try_more_room(&self.context.memory.answers, bytes)
     }
 
     /// Reserves more for the response, if it is free now.
-    pub fn try_more_room(&self, answers: &Arc<Budget>, bytes: usize) -> bool {
+    pub(crate) fn try_more_room(&self, answers: &Arc<Budget>, bytes: usize) -> bool {
         let mut room = self.room.borrow_mut();
         room.get_or_insert_with(|| answers.nothing()).try_grow(bytes)
     }

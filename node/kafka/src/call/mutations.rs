@@ -41,7 +41,7 @@ impl Call {
         self.within_quota(topics, above, timeout, cost, send).await
     }
 
-    pub async fn delete_topics(
+    pub(crate) async fn delete_topics(
         &self,
         topics: Vec<Granted<TopicRef>>,
         above: AboveQuota,

@@ -49,13 +49,13 @@ impl Call {
     }
 
     /// Waits until the connection's earlier Produce requests have handed over their batches.
-    pub async fn place_among_produces(&self) -> OwnedMutexGuard<()> {
+    pub(crate) async fn place_among_produces(&self) -> OwnedMutexGuard<()> {
         Arc::clone(&self.context.produce_order).lock_owned().await
     }
 
     /// Gives the request's memory to its batches. The call keeps what the response needs meanwhile: this many entries, and
     /// names of so many bytes.
-    pub fn hand_over_batches(
+    pub(crate) fn hand_over_batches(
         &self,
         place: OwnedMutexGuard<()>,
         entries: usize,
@@ -139,7 +139,7 @@ impl Call {
     }
 
     /// Whether a fetch can leave out the partitions that are watched.
-    pub fn reports_changes(&self) -> bool {
+    pub(crate) fn reports_changes(&self) -> bool {
         self.context.backend.reports_changes()
     }
 

@@ -31,12 +31,12 @@ impl Drop for Context {
 }
 
 impl Call {
-    pub fn share_settings(&self, group: Granted<&str>) -> Settings {
+    pub(crate) fn share_settings(&self, group: Granted<&str>) -> Settings {
         self.config().shares.of_group(&self.context.backend.image(), &group)
     }
 
     /// S9: takes the next epoch of the member's share session.
-    pub fn share_session(
+    pub(crate) fn share_session(
         &self,
         group: Granted<&str>,
         member: &str,
@@ -99,7 +99,7 @@ impl Call {
     }
 
     /// Waits for the first records or errors of the session's partitions.
-    pub async fn acquire(
+    pub(crate) async fn acquire(
         &self,
         seated: &Seated,
         settings: Settings,
@@ -143,14 +143,14 @@ impl Call {
     }
 
     /// The partition, if a client that gets this error must be told its leader (KIP-951).
-    pub fn moved(&self, id: TopicPartition, error: ErrorCode) -> Option<Partition> {
+    pub(crate) fn moved(&self, id: TopicPartition, error: ErrorCode) -> Option<Partition> {
         let has_moved =
             matches!(error, ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch);
         self.context.backend.image().partition(id).copied().filter(|_| has_moved)
     }
 
     /// S8: asks the leaders.
-    pub async fn standings(
+    pub(crate) async fn standings(
         &self,
         group: Granted<&str>,
         partitions: Vec<TopicPartition>,

@@ -19,7 +19,10 @@ const JOIN_ATTEMPTS: usize = 3;
 
 impl Call {
     /// T7: a process becomes the owner of a transactional id. Returns its producer id and epoch.
-    pub async fn init_transactional_id(&self, init: Granted<Init>) -> Result<Producer, ErrorCode> {
+    pub(crate) async fn init_transactional_id(
+        &self,
+        init: Granted<Init>,
+    ) -> Result<Producer, ErrorCode> {
         let init = init.into_inner();
         let id = init.id.clone();
         if init.expected.is_some() {
@@ -33,7 +36,7 @@ impl Call {
     }
 
     /// T9: partitions become part of a transaction.
-    pub async fn add_to_transaction(&self, add: Granted<Add>) -> Result<(), ErrorCode> {
+    pub(crate) async fn add_to_transaction(&self, add: Granted<Add>) -> Result<(), ErrorCode> {
         let add = add.into_inner();
         let id = add.id.clone();
         self.observe_producer(&id, add.producer);
@@ -45,7 +48,7 @@ impl Call {
     }
 
     /// T10, T11: commits or aborts a transaction. Returns the producer of the next one.
-    pub async fn end_transaction(&self, end: Granted<End>) -> Result<Producer, ErrorCode> {
+    pub(crate) async fn end_transaction(&self, end: Granted<End>) -> Result<Producer, ErrorCode> {
         let end = end.into_inner();
         let id = end.id.clone();
         let request = |fresh| Request::End(End { fresh, ..end.clone() });
@@ -59,7 +62,10 @@ impl Call {
     }
 
     /// The state of a transactional id.
-    pub async fn describe_transaction(&self, id: Granted<&str>) -> Result<Transaction, ErrorCode> {
+    pub(crate) async fn describe_transaction(
+        &self,
+        id: Granted<&str>,
+    ) -> Result<Transaction, ErrorCode> {
         let request = Request::Describe { id: (*id).to_owned() };
         match self.context.backend.transaction(&self.requester(), &id, request).await? {
             Response::Describe(described) => described,
@@ -120,7 +126,7 @@ impl Call {
 
     /// T20: makes sure that the coordinator knows to which partitions a transaction writes, before its
     /// first batch is appended there. Returns the error for each batch that must not be appended.
-    pub async fn join_transaction(
+    pub(crate) async fn join_transaction(
         &self,
         id: Granted<&str>,
         items: &mut [Granted<ProduceItem>],
@@ -162,7 +168,7 @@ impl Call {
     }
 
     /// O5: commits offsets that count when the transaction is committed.
-    pub async fn commit_in_transaction(
+    pub(crate) async fn commit_in_transaction(
         &self,
         id: Granted<&str>,
         producer: Producer,
@@ -205,7 +211,7 @@ impl Call {
     }
 
     /// The partition of a group in `__consumer_offsets`.
-    pub fn offsets_partition(&self, group: &str) -> Option<TopicPartition> {
+    pub(crate) fn offsets_partition(&self, group: &str) -> Option<TopicPartition> {
         let image = self.context.backend.image();
         let topic = image.topics.get(image.topic_ids.get(OFFSETS_TOPIC)?)?;
         let partition = partition_of(group, topic.partitions.len());

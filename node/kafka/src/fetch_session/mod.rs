@@ -29,7 +29,7 @@ const SESSIONS_VERSION: i16 = 7;
 /// The first version of Fetch and Produce with topic ids instead of names (KIP-516).
 pub(crate) const TOPIC_IDS_VERSION: i16 = 13;
 
-pub struct FetchSession {
+pub(crate) struct FetchSession {
     /// [`NO_SESSION`] if the client does not know of it.
     id: i32,
     /// That of the next request.

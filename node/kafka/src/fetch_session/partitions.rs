@@ -28,7 +28,7 @@ use uuid::Uuid;
 
 /// What the result for a partition depends on, besides its log and its position.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Circumstances {
+pub(crate) struct Circumstances {
     /// The end of the metadata, which has topics, ACLs and replicas.
     pub metadata: Offset,
     pub version: i16,
@@ -62,7 +62,7 @@ struct Marks {
 }
 
 #[derive(Default)]
-pub struct SessionPartitions {
+pub(crate) struct SessionPartitions {
     entries: HashMap<Key, Entry>,
     turns: u64,
     /// The partitions of the request, if the response must have them all.
@@ -78,24 +78,24 @@ pub struct SessionPartitions {
 }
 
 impl SessionPartitions {
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.entries.len()
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.entries.is_empty()
     }
 
-    pub fn has_idle(&self) -> bool {
+    pub(crate) fn has_idle(&self) -> bool {
         self.entries.values().any(|entry| entry.is_idle)
     }
 
-    pub fn is_whole(&self) -> bool {
+    pub(crate) fn is_whole(&self) -> bool {
         self.whole.is_some()
     }
 
     /// The request names all partitions, in the order in which they are read.
-    pub fn replace(&mut self, topics: &[FetchTopic]) {
+    pub(crate) fn replace(&mut self, topics: &[FetchTopic]) {
         let (first, mut all) = (self.turns, Vec::with_capacity(self.len()));
         for (key, wanted) in named(topics) {
             let turn = self.next_turn();
@@ -111,7 +111,7 @@ impl SessionPartitions {
     }
 
     /// The request names the changes.
-    pub fn update(&mut self, topics: &[FetchTopic], forgotten: &[ForgottenTopic]) {
+    pub(crate) fn update(&mut self, topics: &[FetchTopic], forgotten: &[ForgottenTopic]) {
         named(topics).for_each(|(key, wanted)| _ = self.want(&key, wanted));
         for topic in forgotten.iter().filter(|topic| topic.topic.len() <= MAX_TOPIC_NAME) {
             for &index in &topic.partitions {
@@ -146,13 +146,13 @@ impl SessionPartitions {
     }
 
     /// The next read leaves nothing out.
-    pub fn refresh(&mut self) {
+    pub(crate) fn refresh(&mut self) {
         self.due.extend(self.entries.keys().cloned());
         self.refreshed = Some(Instant::now());
     }
 
     /// Begins a read, and returns its partitions.
-    pub fn read(&mut self, circumstances: &Circumstances) -> Vec<FetchTopic> {
+    pub(crate) fn read(&mut self, circumstances: &Circumstances) -> Vec<FetchTopic> {
         // Shards keep the watches of forgotten partitions as long as the watch lives.
         if self.watched.len() > 2 * self.len() {
             (self.watch, self.watched) = Default::default();
@@ -185,7 +185,7 @@ impl SessionPartitions {
 
     /// Of the partitions of this read, those that must be watched before it. `found` has the id of
     /// each that exists, and that the client may read.
-    pub fn newly_watched(
+    pub(crate) fn newly_watched(
         &mut self,
         found: impl Iterator<Item = Option<TopicPartition>>,
     ) -> Vec<TopicPartition> {
@@ -198,17 +198,20 @@ impl SessionPartitions {
         new
     }
 
-    pub fn watch(&self) -> &Arc<Watch> {
+    pub(crate) fn watch(&self) -> &Arc<Watch> {
         &self.watch
     }
 
     /// Whether this read leaves out some partitions.
-    pub fn leaves_out(&self) -> bool {
+    pub(crate) fn leaves_out(&self) -> bool {
         self.reading.len() < self.len()
     }
 
     /// Takes the results of this read, and returns what the client is told.
-    pub fn settle(&mut self, results: Vec<FetchableTopicResponse>) -> Vec<FetchableTopicResponse> {
+    pub(crate) fn settle(
+        &mut self,
+        results: Vec<FetchableTopicResponse>,
+    ) -> Vec<FetchableTopicResponse> {
         let results = results.into_iter().flat_map(|topic| topic.partitions);
         let mut told = Vec::new();
         for ((key, is_watched), data) in mem::take(&mut self.reading).into_iter().zip(results) {

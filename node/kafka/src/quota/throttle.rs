@@ -59,12 +59,12 @@ impl Throttle {
     }
 
     /// The most that the client can use at once without a pause.
-    pub fn burst(&self, kind: QuotaKind) -> usize {
+    pub(crate) fn burst(&self, kind: QuotaKind) -> usize {
         self.limit(kind).map_or(usize::MAX, |limit| self.usage.burst(&limit) as usize)
     }
 
     /// Whether the client is above its quota, on this connection or on others.
-    pub fn is_in_debt(&self, kind: QuotaKind) -> bool {
+    pub(crate) fn is_in_debt(&self, kind: QuotaKind) -> bool {
         self.debt(kind).is_some()
     }
 
@@ -74,7 +74,7 @@ impl Throttle {
     }
 
     /// Waits until the client has no debt, unless that takes longer than `most`.
-    pub async fn wait_out(&self, kind: QuotaKind, mut most: Duration) {
+    pub(crate) async fn wait_out(&self, kind: QuotaKind, mut most: Duration) {
         while let Some(debt) = self.debt(kind).filter(|&debt| debt <= most) {
             most -= debt;
             sleep(debt).await;
@@ -89,7 +89,7 @@ impl Throttle {
     }
 
     /// Counts an amount, and pauses the connection until the client's debt is paid.
-    pub fn charge(&self, kind: QuotaKind, amount: f64) {
+    pub(crate) fn charge(&self, kind: QuotaKind, amount: f64) {
         let Some(limit) = self.limit(kind) else { return };
         let wait = self.usage.take(&limit, amount);
         if !wait.is_zero() {
@@ -99,7 +99,7 @@ impl Throttle {
     }
 
     /// Runs `work`, and measures its time for `request_percentage`.
-    pub fn timed<T>(&self, work: impl FnOnce() -> T) -> T {
+    pub(crate) fn timed<T>(&self, work: impl FnOnce() -> T) -> T {
         let start = self.has(QuotaKind::Request).then(Instant::now);
         let result = work();
         if let Some(start) = start {

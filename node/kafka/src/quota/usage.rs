@@ -35,7 +35,12 @@ impl Usage {
 
     /// A49: whether a client's new connection is served. Above the quota of its address it is refused, after a
     /// delay. Above `broker_rate` it waits.
-    pub async fn admit(&self, quotas: &Quotas, address: IpAddr, broker_rate: Option<i32>) -> bool {
+    pub(crate) async fn admit(
+        &self,
+        quotas: &Quotas,
+        address: IpAddr,
+        broker_rate: Option<i32>,
+    ) -> bool {
         if let Some(limit) = quotas.of_address(&address.to_canonical().to_string())
             && !self.try_connect(&limit).await
         {

@@ -69,7 +69,7 @@ impl Claims {
 }
 
 impl Token {
-    pub const PREFIX: &str = "kraft1.";
+    pub(crate) const PREFIX: &str = "kraft1.";
 
     pub(super) fn sign(claims: Claims, key: &hmac::Key) -> Token {
         Token { tag: Secret::new(hmac::sign(key, &claims.to_bytes()).as_ref()), claims }

@@ -38,7 +38,7 @@ impl Call {
     }
 
     /// Whether its response may need a parsed schema, and so a worker.
-    pub fn parses(&self) -> bool {
+    pub(crate) fn parses(&self) -> bool {
         match self.endpoint {
             Endpoint::Register { .. }
             | Endpoint::LookUp { .. }

@@ -92,7 +92,7 @@ impl Error {
     }
 
     /// The error for a request that no leader has answered. Clients try again, unless it is too large.
-    pub fn unavailable(cause: ErrorCode) -> Error {
+    pub(crate) fn unavailable(cause: ErrorCode) -> Error {
         match cause {
             ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge => Error::new(
                 code::SCHEMA_TOO_LARGE,
@@ -127,7 +127,7 @@ impl Error {
     }
 
     /// The error for a change that the model has refused.
-    pub fn refused(change: &Change, refusal: Refusal) -> Error {
+    pub(crate) fn refused(change: &Change, refusal: Refusal) -> Error {
         let target = Target::of(change);
         let not_permitted = |message: String| Error::new(code::OPERATION_NOT_PERMITTED, message);
         match refusal {

@@ -74,7 +74,7 @@ pub fn ok(json: &Json) -> ApiResponse {
 }
 
 /// Responds to a request that needs no state, and so no leader. Returns `None` for all others.
-pub fn constant(endpoint: &Endpoint, cluster: &str) -> Option<ApiResponse> {
+pub(crate) fn constant(endpoint: &Endpoint, cluster: &str) -> Option<ApiResponse> {
     let body = match endpoint {
         Endpoint::Root => json!({}),
         Endpoint::SchemaTypes => json!(["JSON", "PROTOBUF", "AVRO"]),

@@ -12,7 +12,7 @@ const BLOCK: usize = 512;
 type Versions = Vec<Arc<[u8; BLOCK]>>;
 
 #[derive(Clone, Debug)]
-pub struct Content {
+pub(crate) struct Content {
     /// The bytes that processes read.
     pub bytes: Vec<u8>,
     pub modified: SystemTime,
@@ -29,7 +29,7 @@ pub struct Content {
 
 impl Content {
     /// A file that is on disk.
-    pub fn new(bytes: Vec<u8>) -> Content {
+    pub(crate) fn new(bytes: Vec<u8>) -> Content {
         Content {
             synced: Arc::new(bytes.clone()),
             sizes: vec![(0, bytes.len())],
@@ -40,7 +40,7 @@ impl Content {
         }
     }
 
-    pub fn write(&mut self, new: &[u8], position: usize) {
+    pub(crate) fn write(&mut self, new: &[u8], position: usize) {
         let end = position + new.len();
         if end > self.bytes.len() {
             self.bytes.resize(end, 0);
@@ -50,7 +50,7 @@ impl Content {
         self.changed(position, end);
     }
 
-    pub fn set_len(&mut self, size: usize) {
+    pub(crate) fn set_len(&mut self, size: usize) {
         self.bytes.resize(size, 0);
         self.sizes.push((self.time, size));
     }
@@ -66,18 +66,18 @@ impl Content {
         }
     }
 
-    pub fn sync(&mut self) {
+    pub(crate) fn sync(&mut self) {
         self.synced = Arc::new(self.bytes.clone());
         self.blocks.clear();
         self.sizes = vec![(0, self.bytes.len())];
     }
 
-    pub fn is_synced(&self) -> bool {
+    pub(crate) fn is_synced(&self) -> bool {
         self.blocks.is_empty() && self.sizes.len() == 1
     }
 
     /// The disk returns something else than was written to it.
-    pub fn rot(&mut self, part: Range<usize>, is_erased: bool) {
+    pub(crate) fn rot(&mut self, part: Range<usize>, is_erased: bool) {
         match is_erased {
             true => self.bytes[part].fill(0),
             false => self.bytes[part.start + part.len() / 2] ^= 1,
@@ -98,7 +98,7 @@ impl Content {
 
     /// The content on the disk after a power failure. `pick` chooses one of this many versions, of which
     /// the last is the newest.
-    pub fn survivor(&self, last: u64, pick: &mut dyn FnMut(usize) -> usize) -> Content {
+    pub(crate) fn survivor(&self, last: u64, pick: &mut dyn FnMut(usize) -> usize) -> Content {
         let (mut bytes, sizes) = (self.synced.to_vec(), self.possible_sizes(last));
         bytes.resize(sizes[pick(sizes.len())], 0);
         for (number, versions) in &self.blocks {

@@ -58,7 +58,7 @@ impl State {
         all
     }
 
-    pub fn remove_all(&mut self, path: &Path) {
+    pub(crate) fn remove_all(&mut self, path: &Path) {
         let mut below = self.paths();
         below.retain(|other| other.starts_with(path));
         below.sort_unstable_by_key(|path| Reverse(path.components().count()));

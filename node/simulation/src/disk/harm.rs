@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::content::Content;
 use super::state::State;
 
-pub enum Harm {
+pub(crate) enum Harm {
     /// The number of the bit, and of the first byte to remove, modulo the file's length.
     Bit(usize),
     Cut(usize),
@@ -45,7 +45,7 @@ impl State {
         }
     }
 
-    pub fn harm(&mut self, path: &Path, harm: &Harm) {
+    pub(crate) fn harm(&mut self, path: &Path, harm: &Harm) {
         let Some(mut bytes) = self.bytes(path) else { return };
         let length = bytes.len().max(1);
         match harm {
@@ -61,7 +61,7 @@ impl State {
     }
 
     /// The chosen files and directories become those of `older`.
-    pub fn roll_back(&mut self, older: &State, is_chosen: impl Fn(&Path) -> bool) {
+    pub(crate) fn roll_back(&mut self, older: &State, is_chosen: impl Fn(&Path) -> bool) {
         let is_inside = |path: &Path| path.components().count() > 2 && is_chosen(path);
         self.paths().iter().filter(|it| is_inside(it)).for_each(|path| self.remove_all(path));
         for path in older.paths().iter().filter(|it| is_inside(it)) {

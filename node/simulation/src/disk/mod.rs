@@ -25,7 +25,7 @@ use kraft_storage::fs::{self, File, FileSystem, Mode, OpenFile, Space, Status};
 use content::Content;
 pub use damage::{Damaged, is_derived};
 use handle::Handle;
-pub use harm::Harm;
+pub(crate) use harm::Harm;
 use pieces::Pause;
 use state::Inode;
 pub use state::State;
@@ -110,11 +110,11 @@ impl Disk {
     }
 
     /// Identifies the file that has this name now.
-    pub fn inode(&self, path: &Path) -> Option<u64> {
+    pub(crate) fn inode(&self, path: &Path) -> Option<u64> {
         self.lock().state.find(path).ok()
     }
 
-    pub fn open_files(&self) -> usize {
+    pub(crate) fn open_files(&self) -> usize {
         self.lock().open_files
     }
 
@@ -171,16 +171,16 @@ impl Disk {
     }
 
     /// Whether an fsync will fail.
-    pub fn will_fail(&self) -> bool {
+    pub(crate) fn will_fail(&self) -> bool {
         self.lock().good_syncs < usize::MAX / 2
     }
 
-    pub fn has_failed(&self) -> bool {
+    pub(crate) fn has_failed(&self) -> bool {
         self.lock().has_failed
     }
 
     /// Whether an fsync has failed. A disk that was only full has lost nothing.
-    pub fn has_lost_data(&self) -> bool {
+    pub(crate) fn has_lost_data(&self) -> bool {
         self.lock().dropped.is_some()
     }
 

@@ -73,11 +73,11 @@ impl State {
         Ok((self.find(path.parent().unwrap_or(path))?, name))
     }
 
-    pub fn file(&self, inode: Inode) -> io::Result<&Content> {
+    pub(crate) fn file(&self, inode: Inode) -> io::Result<&Content> {
         self.files.get(&inode).map(|content| &**content).ok_or(ErrorKind::IsADirectory.into())
     }
 
-    pub fn file_mut(&mut self, inode: Inode) -> io::Result<&mut Content> {
+    pub(crate) fn file_mut(&mut self, inode: Inode) -> io::Result<&mut Content> {
         self.time += 1;
         let file = self.files.get_mut(&inode).map(Arc::make_mut).ok_or(ErrorKind::IsADirectory)?;
         file.time = self.time;
@@ -89,7 +89,7 @@ impl State {
         Ok(self.names.get(&dir).ok_or(ErrorKind::NotADirectory)?.keys())
     }
 
-    pub fn is_dir(&self, inode: Inode) -> bool {
+    pub(crate) fn is_dir(&self, inode: Inode) -> bool {
         self.names.contains_key(&inode)
     }
 
@@ -116,7 +116,7 @@ impl State {
         Ok(inode)
     }
 
-    pub fn rename(&mut self, from: &Path, to: &Path) -> io::Result<()> {
+    pub(crate) fn rename(&mut self, from: &Path, to: &Path) -> io::Result<()> {
         let inode = self.find(from)?;
         let ((old_dir, old), (new_dir, new)) = (self.parent(from)?, self.parent(to)?);
         if let Ok(replaced) = self.find(to)

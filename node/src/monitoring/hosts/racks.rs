@@ -6,7 +6,7 @@ use tracing::warn;
 
 /// Warns when the metadata begins to have racks for other brokers, but not for this one, and again each
 /// time this broker is unfenced.
-pub fn compare(me: NodeId, before: &Image, after: &Image) {
+pub(crate) fn compare(me: NodeId, before: &Image, after: &Image) {
     if lacks_rack(me, after) && !lacks_rack(me, before) {
         warn!(
             "other brokers have a rack and this one has none, so the replicas of a partition may \

@@ -17,7 +17,7 @@ use tokio::time::{sleep, timeout};
 
 /// Why a node is not settled. Probes need no login, so the reasons name no topics.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum Unsettled {
+pub(crate) enum Unsettled {
     #[error("the node is not ready")]
     NotReady,
     #[error("no active controller responds")]
@@ -37,10 +37,10 @@ pub enum Unsettled {
 type Verdict = Result<(), Unsettled>;
 
 /// A handle of the task that checks. Probes that arrive together share one check.
-pub struct Settled(mpsc::Sender<oneshot::Sender<Verdict>>);
+pub(crate) struct Settled(mpsc::Sender<oneshot::Sender<Verdict>>);
 
 impl Settled {
-    pub fn start(
+    pub(crate) fn start(
         config: Arc<NodeConfig>,
         controller: ControllerClient,
         mut images: watch::Receiver<Arc<Image>>,
@@ -65,7 +65,7 @@ impl Settled {
     }
 
     /// The result of a check that begins after this call.
-    pub async fn ask(&self) -> Verdict {
+    pub(crate) async fn ask(&self) -> Verdict {
         let (probe, verdict) = oneshot::channel();
         self.0.send(probe).await.map_err(|_| Unsettled::NotReady)?;
         verdict.await.unwrap_or(Err(Unsettled::NotReady))

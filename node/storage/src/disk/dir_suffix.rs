@@ -61,7 +61,7 @@ fn partition_of(dir: &Path) -> Option<(&str, &str)> {
 }
 
 /// Whether the renamed directory `dir` belonged to this partition.
-pub fn was_partition(dir: &Path, topic: &str, partition: i32) -> bool {
+pub(crate) fn was_partition(dir: &Path, topic: &str, partition: i32) -> bool {
     let is_cut = dir.file_name().is_some_and(|name| name.len() == MAX_FILE_NAME);
     partition_of(dir).is_some_and(|(found, number)| {
         let is_topic = found == topic || (is_cut && topic.starts_with(found));

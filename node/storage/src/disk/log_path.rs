@@ -84,7 +84,7 @@ impl LogPath {
     /// # Errors
     ///
     /// If it cannot be renamed.
-    pub fn rename_as(&self, why: DirSuffix) -> io::Result<PathBuf> {
+    pub(crate) fn rename_as(&self, why: DirSuffix) -> io::Result<PathBuf> {
         let mut at = self.at.write().unwrap_or_else(PoisonError::into_inner);
         let has_given_way = DirSuffix::of(&at.dir).is_some();
         if !has_given_way || why == DirSuffix::Deleted {

@@ -67,7 +67,7 @@ impl File {
         File::open_with(Mode::Read, path)
     }
 
-    pub fn open_with(mode: Mode, path: impl AsRef<Path>) -> io::Result<File> {
+    pub(crate) fn open_with(mode: Mode, path: impl AsRef<Path>) -> io::Result<File> {
         with(|fs| fs.open(path.as_ref(), mode))
     }
 
@@ -90,7 +90,12 @@ impl File {
     }
 
     /// Extends `bytes`, which are those at `position`, to exactly `count`.
-    pub fn read_on(&self, bytes: &mut Vec<u8>, position: u64, count: usize) -> io::Result<()> {
+    pub(crate) fn read_on(
+        &self,
+        bytes: &mut Vec<u8>,
+        position: u64,
+        count: usize,
+    ) -> io::Result<()> {
         bytes.reserve_exact(count.saturating_sub(bytes.len()));
         while bytes.len() < count {
             if self.read_more(bytes, position)? == 0 {
@@ -142,7 +147,7 @@ impl File {
     }
 
     /// False if a read at this position would wait for the device. Not every system tells.
-    pub fn is_cached(&self, position: u64) -> bool {
+    pub(crate) fn is_cached(&self, position: u64) -> bool {
         match self {
             File::Linux(file) => is_cached(file, position),
             File::Other(_) => true,
@@ -154,7 +159,7 @@ impl File {
     }
 
     /// Writes all `pieces`, one after the other.
-    pub fn write_all_vectored_at(
+    pub(crate) fn write_all_vectored_at(
         &self,
         pieces: &mut [IoSlice<'_>],
         position: u64,
@@ -210,7 +215,7 @@ impl File {
 
     /// As [`File::sync_all`], without times and permissions.
     #[track_caller]
-    pub fn sync_data(&self) -> io::Result<()> {
+    pub(crate) fn sync_data(&self) -> io::Result<()> {
         let synced = match self {
             File::Linux(_) if skips_syncs() => Ok(()),
             File::Linux(file) if trusts_drive_cache() => fsync(file).map_err(io::Error::from),

@@ -118,7 +118,7 @@ pub fn create(path: impl AsRef<Path>) -> io::Result<File> {
     open_with(Mode::Truncate, path)
 }
 
-pub fn open_with(mode: Mode, path: impl AsRef<Path>) -> io::Result<File> {
+pub(crate) fn open_with(mode: Mode, path: impl AsRef<Path>) -> io::Result<File> {
     retry_for_descriptor(|| File::open_with(mode, &path))
 }
 

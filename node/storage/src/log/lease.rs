@@ -45,7 +45,7 @@ impl Lease {
         Grant { lease: self.clone(), end }
     }
 
-    pub fn is_revoked(&self) -> bool {
+    pub(crate) fn is_revoked(&self) -> bool {
         self.lock().is_revoked
     }
 
@@ -75,7 +75,7 @@ impl Grant {
     }
 
     /// The complete segment. The log puts it in place now, or discards it.
-    pub fn take_ready(&self) -> Option<String> {
+    pub(crate) fn take_ready(&self) -> Option<String> {
         self.lease.lock().ready.take()
     }
 

@@ -163,7 +163,7 @@ impl PartitionLog {
 
     /// The recorded truncations that the checkpoints do not contain yet. Delete them after new
     /// checkpoints were written.
-    pub fn take_truncation_notes(&mut self) -> Option<DeleteTruncationNotes> {
+    pub(crate) fn take_truncation_notes(&mut self) -> Option<DeleteTruncationNotes> {
         let names = std::mem::take(&mut self.log.truncation_notes);
         (!names.is_empty())
             .then(|| DeleteTruncationNotes { place: Arc::clone(self.place()), names })

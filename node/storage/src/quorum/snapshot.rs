@@ -19,7 +19,7 @@ use crate::state_files::durable;
 use kraft_records::{BatchError, HEADER, RecordBatch, Records};
 
 /// Bytes of a snapshot in one response.
-pub const SNAPSHOT_CHUNK: usize = 1 << 20;
+pub(crate) const SNAPSHOT_CHUNK: usize = 1 << 20;
 
 /// The ending of a file that is not complete.
 const PART: &str = ".part";

@@ -68,14 +68,14 @@ pub(crate) fn has_truncation_notes(dir: &Path) -> bool {
 
 /// Deletes such files after new checkpoints were written.
 #[derive(Debug)]
-pub struct DeleteTruncationNotes {
+pub(crate) struct DeleteTruncationNotes {
     pub(crate) place: Arc<LogPath>,
     pub(crate) names: Vec<String>,
 }
 
 impl DeleteTruncationNotes {
     /// If a file cannot be deleted, the next start only scans more.
-    pub fn run(self) {
+    pub(crate) fn run(self) {
         for name in self.names {
             if let Err(error) = self.place.within(|dir| fs::remove_file(dir.join(&name)))
                 && error.kind() != io::ErrorKind::NotFound

@@ -59,7 +59,7 @@ pub struct FullDisk {
     pub dir: PathBuf,
     pub free: u64,
     /// `log.min.free.bytes`, if a broker has logged that it refuses producers.
-    pub reserve: Option<u64>,
+    pub(crate) reserve: Option<u64>,
     pub in_containers: bool,
 }
 
@@ -103,7 +103,7 @@ impl Cause {
     }
 
     /// The port may be free again by now.
-    pub fn is_lack_of_port(&self) -> bool {
+    pub(crate) fn is_lack_of_port(&self) -> bool {
         match self {
             Cause::Fails { report, .. } => report.lacks_a_port(),
             other => matches!(other, Cause::PortTaken { .. }),

@@ -88,7 +88,7 @@ pub fn with_causes(failure: Failure, dir: &Path, cluster: &Cluster) -> Failure {
 }
 
 /// Fails if another cluster listens in place of a node that is down, because it would answer for this one.
-pub fn refuse_foreign_answers(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
+pub(crate) fn refuse_foreign_answers(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {
     let state = SupervisorState::load_supervisor(dir)?;
     if state.nodes.iter().all(|node| node.running().is_some()) {
         return Ok(());

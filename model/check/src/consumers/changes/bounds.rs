@@ -62,7 +62,7 @@ pub(super) struct Wish {
     pub topics: &'static [&'static str],
     /// Names of further topics, with `|` between them.
     pub pattern: &'static str,
-    pub assignor: Option<&'static str>,
+    pub(crate) assignor: Option<&'static str>,
     pub rack: Option<&'static str>,
     /// The rebalance timeout, in milliseconds.
     pub timeout: i32,

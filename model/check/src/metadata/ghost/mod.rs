@@ -49,9 +49,9 @@ pub(super) struct Expected {
     pub started: BTreeSet<Timer>,
     pub fenced: Vec<Fenced>,
     /// The controller has placed replicas against the rules.
-    pub is_misplaced: bool,
+    pub(crate) is_misplaced: bool,
     /// A partition has no next epoch, so the controller must stop.
-    pub is_exhausted: bool,
+    pub(crate) is_exhausted: bool,
 }
 
 /// One step of the ghost.

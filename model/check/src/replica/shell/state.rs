@@ -10,11 +10,11 @@ use crate::replica::controller::BROKERS;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub struct ShellBudget {
     /// This many of the records can be sent with acks=0 or acks=1.
-    pub weak_appends: u8,
-    pub request_timeouts: u8,
-    pub lag_timeouts: u8,
-    pub alter_timeouts: u8,
-    pub deletions: u8,
+    pub(crate) weak_appends: u8,
+    pub(crate) request_timeouts: u8,
+    pub(crate) lag_timeouts: u8,
+    pub(crate) alter_timeouts: u8,
+    pub(crate) deletions: u8,
 }
 
 /// The shells of all brokers, and what they have told their clients.

@@ -42,7 +42,7 @@ pub(super) enum Input {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Pending {
     pub wanted: Wanted,
-    pub compared: Compared,
+    pub(crate) compared: Compared,
     basis: Basis,
 }
 

@@ -36,4 +36,4 @@ pub const LOOK_UPS: usize = 64;
 
 /// The bytes that a connection may hold back when an ordered fault makes the node slow: enough for 5 MB/s with
 /// a delay of 200 ms.
-pub const LATE_BYTES: usize = 1024 * 1024;
+pub(crate) const LATE_BYTES: usize = 1024 * 1024;

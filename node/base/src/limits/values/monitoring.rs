@@ -28,4 +28,4 @@ pub const SETTLED_PAUSE: Duration = Duration::from_millis(100);
 
 /// Bytes of a trace that are collected within a turn before they are written: some thousand
 /// entries.
-pub const TRACE_BUFFER: usize = 256 * 1024;
+pub(crate) const TRACE_BUFFER: usize = 256 * 1024;

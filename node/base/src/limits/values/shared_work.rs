@@ -10,13 +10,13 @@ pub const CONTROLLER_REQUESTS: usize = 4_096;
 pub const CONTROLLER_TURNS: usize = 4;
 
 /// The time for which a request that has timed out delays the next ones of its user.
-pub const ABANDONED_REQUEST_PAUSE: Duration = Duration::from_millis(250);
+pub(crate) const ABANDONED_REQUEST_PAUSE: Duration = Duration::from_millis(250);
 
 /// Requests of one user or address that a broker's coordinators have not received yet. Further ones wait.
-pub const COORDINATOR_REQUESTS: usize = 1_024;
+pub(crate) const COORDINATOR_REQUESTS: usize = 1_024;
 
 /// A larger request counts as several, because it stays in the queue when its client disconnects and frees its budget.
-pub const COORDINATOR_REQUEST_BYTES: usize = 64 * 1024;
+pub(crate) const COORDINATOR_REQUEST_BYTES: usize = 64 * 1024;
 
 /// Bytes of its partition that a coordinator reads at once. All partitions of a topic may be read
 /// at the same time.
@@ -26,7 +26,7 @@ pub const COORDINATOR_READ: usize = 1024 * 1024;
 pub const RECOMPRESSING: usize = 4;
 
 /// A batch takes one more of the [`RECOMPRESSING`] permits for each multiple of this size that it has decompressed.
-pub const RECOMPRESSING_BYTES: usize = 2 * 1024 * 1024;
+pub(crate) const RECOMPRESSING_BYTES: usize = 2 * 1024 * 1024;
 
 /// Searches by timestamp that a broker does at once for clients: as many as a disk can use. Clients
 /// beyond the limit wait.

@@ -37,7 +37,7 @@ impl Passwords<'_> {
 
     /// Whether the password is right. For a user of the metadata this takes some milliseconds of work, so
     /// it runs on another thread. A name without a user takes as long.
-    pub async fn check_plain(&self, user: &str, password: Secret) -> bool {
+    pub(crate) async fn check_plain(&self, user: &str, password: Secret) -> bool {
         if let Some((_, expected)) = self.plain_users.iter().find(|(name, _)| name == user) {
             return password == *expected;
         }

@@ -252,7 +252,7 @@ impl Partitions {
     }
 
     /// The shard of the partition, which is also the number of its thread.
-    pub fn shard_of(&self, id: TopicPartition) -> usize {
+    pub(crate) fn shard_of(&self, id: TopicPartition) -> usize {
         shard_of(id, self.0.shards.len())
     }
 }

@@ -14,7 +14,7 @@ use crate::shard::router::Answering;
 
 impl Partitions {
     /// From now on the questions of other brokers are answered.
-    pub fn answer_with(&self, answering: Answering) {
+    pub(crate) fn answer_with(&self, answering: Answering) {
         // A broker starts its coordinators once.
         let _ = self.0.router.questions.answering.set(answering);
     }

@@ -13,9 +13,9 @@ pub(super) struct Message {
 pub(super) struct Field {
     pub name: &'static str,
     pub kind: Kind,
-    pub is_array: bool,
+    pub(crate) is_array: bool,
     pub versions: RangeInclusive<i16>,
-    pub tag: Option<u32>,
+    pub(crate) tag: Option<u32>,
     /// Those of a struct.
     pub fields: Vec<Field>,
 }

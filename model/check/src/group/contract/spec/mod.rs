@@ -117,7 +117,7 @@ pub(super) enum Step {
 pub(super) struct Expected {
     pub responses: Vec<(RequestId, Response)>,
     /// Timers that begin again, if they run afterwards.
-    pub renewed: Vec<Timer>,
+    pub(crate) renewed: Vec<Timer>,
 }
 
 /// One input to one group.
