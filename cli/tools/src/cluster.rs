@@ -14,7 +14,7 @@ use super::java::table;
 #[command(name = "kafka-cluster")]
 #[command(mut_arg("bootstrap_server", |option| option.short('b')))]
 #[command(mut_arg("bootstrap_controller", |option| option.short('C')))]
-#[command(mut_arg("command_config", |option| option.short('c').alias("config")))]
+#[command(mut_arg("command_config", |option| option.short('c').visible_alias("config")))]
 pub(crate) struct Args {
     #[command(flatten)]
     connect: Connect,

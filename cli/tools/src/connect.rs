@@ -20,7 +20,7 @@ pub(crate) struct Connect {
     /// Some brokers of the cluster [env: KRAFT_BOOTSTRAP_SERVER] [default: the cluster in --dir]
     #[arg(
         long,
-        aliases = ["bootstrap", "broker-list"],
+        visible_aliases = ["bootstrap", "broker-list"],
         global = true,
         value_name = "HOST:PORT",
         value_delimiter = ',',
@@ -28,7 +28,7 @@ pub(crate) struct Connect {
     )]
     bootstrap_server: Vec<String>,
     /// A file with the properties of Kafka's clients, such as security.protocol=SSL
-    #[arg(long, aliases = ["producer.config", "consumer.config", "admin.config"], global = true, value_name = "FILE")]
+    #[arg(long, visible_aliases = ["producer.config", "consumer.config", "admin.config"], global = true, value_name = "FILE")]
     command_config: Option<PathBuf>,
     /// Destroy, although the cluster's profile asks for a confirmation
     #[arg(long, global = true)]
@@ -50,7 +50,7 @@ pub(crate) struct Cluster {
     #[arg(long, global = true, value_name = "NAME", conflicts_with = "bootstrap_server")]
     cluster: Option<String>,
     /// The time after which the command fails, in milliseconds [default: 60000]
-    #[arg(long, alias = "timeout", global = true, value_name = "MS")]
+    #[arg(long, visible_alias = "timeout", global = true, value_name = "MS")]
     timeout_ms: Option<u64>,
 }
 

@@ -29,7 +29,7 @@ pub(crate) struct Args {
     topic: String,
     /// A property for parsing the input: parse.key, key.separator, parse.headers,
     /// headers.delimiter, headers.separator, headers.key.separator, null.marker, ignore.error
-    #[arg(long, alias = "property", value_name = "KEY=VALUE")]
+    #[arg(long, visible_alias = "property", value_name = "KEY=VALUE")]
     reader_property: Vec<String>,
     /// A file with these properties
     #[arg(long, value_name = "FILE")]
@@ -37,7 +37,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "CLASS", hide = true)]
     line_reader: Option<String>,
     /// Overrides --command-config: acks, linger.ms, security.protocol ...
-    #[arg(long, alias = "producer-property", value_name = "KEY=VALUE")]
+    #[arg(long, visible_alias = "producer-property", value_name = "KEY=VALUE")]
     command_property: Vec<String>,
     /// Compress with none, gzip, snappy, lz4 or zstd. Without a value it is gzip
     #[arg(long, value_name = "CODEC", num_args = 0..=1, default_missing_value = "gzip")]
@@ -49,7 +49,7 @@ pub(crate) struct Args {
     #[arg(long)]
     sync: bool,
     /// The producer's batch.size
-    #[arg(long, alias = "max-partition-memory-bytes", value_name = "BYTES")]
+    #[arg(long, visible_alias = "max-partition-memory-bytes", value_name = "BYTES")]
     batch_size: Option<usize>,
     /// How long a batch waits for more records
     #[arg(long, value_name = "MS")]

@@ -9,7 +9,7 @@ use kraft_text::encoding::{NotUtf8, decode};
 /// Java's white space within a line.
 const SPACE: [char; 3] = [' ', '\t', '\x0c'];
 
-/// The text of a file of properties. If it is not valid UTF-8, it is in ISO 8859-1, as Java reads it.
+/// The text of a file of properties. A line that is not valid UTF-8 is in ISO 8859-1, as Java reads it.
 ///
 /// # Errors
 /// If the file cannot be read, or is no text.

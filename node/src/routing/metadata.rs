@@ -13,7 +13,7 @@ use kraft_model::metadata::{FormatLevel, Image};
 use kraft_model::{BrokerEpoch, NodeId};
 use kraft_protocol::{Connections, RecentlyFenced};
 use tokio::sync::watch;
-use tracing::info;
+use tracing::{info, warn};
 
 use crate::monitoring::hosts::racks;
 use crate::monitoring::metrics::Metrics;
@@ -48,7 +48,13 @@ impl MetadataRoutes {
     pub(crate) fn route(&mut self, news: QuorumNews) {
         match news {
             // K7: no replica runs at a lower level.
-            QuorumNews::Published(image) if image.format_level() < FormatLevel::OLDEST => {}
+            QuorumNews::Published(image) if image.format_level() < FormatLevel::OLDEST => {
+                // Otherwise it may be the past of a cluster that has been raised since.
+                let registration = image.brokers.get(&self.config.node_id);
+                if registration.is_some_and(|it| it.epoch == *self.broker_epoch.borrow()) {
+                    warn_of_old_level();
+                }
+            }
             QuorumNews::Published(image) => self.published(image),
             QuorumNews::Skipped => self.partitions.skipped(),
             QuorumNews::Controller(id) => post(&self.lifecycle, lifecycle::Input::Controller(id)),
@@ -88,4 +94,12 @@ impl MetadataRoutes {
         self.metrics.serving(fenced == Some(false));
         post(&self.lifecycle, lifecycle::Input::Metadata { end, fenced });
     }
+}
+
+pub(crate) fn warn_of_old_level() {
+    warn!(
+        "this broker waits until a controller of this release raises the cluster's format level to {}: \
+         stop all nodes, and start them with this release",
+        FormatLevel::OLDEST
+    );
 }

@@ -51,7 +51,7 @@ pub enum NodeError {
     #[error(transparent)]
     Identity(#[from] IdentityError),
     #[error(
-        "{0}. This release needs these logins, so it does not upgrade the cluster, and has changed nothing. Give all nodes \
+        "{0}. This release needs these logins, so this node does not start, and has changed nothing. Give all nodes \
          their logins ('Logins between nodes' in docs/security.md)"
     )]
     NoLogin(peer_logins::NoLogin),

@@ -13,9 +13,9 @@ use kraft_model::metadata::{FormatLevel, Image};
 use kraft_storage::read_level;
 use tokio::sync::watch;
 use tokio::time::timeout;
-use tracing::warn;
 
 use super::{NodeError, peer_logins};
+use crate::routing::metadata::warn_of_old_level;
 
 /// Below this level, nodes get a link without a login.
 const FIRST_WITH_LOGINS: FormatLevel = FormatLevel(9);
@@ -48,10 +48,6 @@ pub(super) async fn wait(images: &mut watch::Receiver<Arc<Image>>) {
             // The quorum has ended, which stops the process.
             return pending().await;
         }
-        warn!(
-            "this broker waits until a controller of this release raises the cluster's format level to {}: \
-             stop all nodes, and start them with this release",
-            FormatLevel::OLDEST
-        );
+        warn_of_old_level();
     }
 }

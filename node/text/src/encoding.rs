@@ -1,21 +1,23 @@
 //! Turns the bytes of a file into text. They are UTF-8, unless a byte order mark says UTF-16.
 
+use std::borrow::Cow;
 use std::io::{self, ErrorKind};
 
 use encoding_rs::{Encoding, UTF_8};
 
 pub const NOT_UTF_8: &str = "it has bytes that are not UTF-8; save the file in UTF-8";
 pub const BROKEN_UTF_16: &str = "its UTF-16 is damaged or cut off; save the file again, in UTF-8";
-pub const ZERO_BYTE: &str =
-    "it has a zero byte, which is no text; unpack the file, or save it in UTF-8";
+pub const ZERO_BYTE: &str = "it has a zero byte, as an archive or UTF-16 without its mark has; unpack the file, or save it in UTF-8";
+
+const MARK: &str = "\u{ffff}";
 
 /// What a kind of file makes of bytes that are not UTF-8.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum NotUtf8 {
     Refuse,
-    /// The whole file is in ISO 8859-1, as Java reads properties.
+    /// A line with such bytes is in ISO 8859-1, as Java reads properties. So a comment changes no value.
     Latin1,
-    /// They become U+FFFD. This is for a parser that allows them in comments, and calls [`check`] for each value.
+    /// They become U+FFFF, which no text has. This is for a parser that allows them in comments, and calls [`check`] for each value.
     Mark,
 }
 
@@ -34,8 +36,11 @@ pub fn decode(bytes: &[u8], not_utf8: NotUtf8) -> io::Result<String> {
                 refuse_first(char::REPLACEMENT_CHARACTER, &text, BROKEN_UTF_16)?
             }
             NotUtf8::Refuse => refuse_first(char::REPLACEMENT_CHARACTER, &text, NOT_UTF_8)?,
-            NotUtf8::Latin1 => text = encoding_rs::mem::decode_latin1(bytes),
-            NotUtf8::Mark => {}
+            NotUtf8::Latin1 => {
+                let lines = bytes.split_inclusive(|byte| b"\r\n".contains(byte));
+                text = Cow::Owned(lines.map(utf_8_or_latin_1).collect());
+            }
+            NotUtf8::Mark => text = Cow::Owned(text.replace(char::REPLACEMENT_CHARACTER, MARK)),
         }
     }
     Ok(text.into_owned())
@@ -43,7 +48,11 @@ pub fn decode(bytes: &[u8], not_utf8: NotUtf8) -> io::Result<String> {
 
 /// Refuses a part of a text in which [`NotUtf8::Mark`] has replaced bytes.
 pub fn check(value: &str) -> Result<(), &'static str> {
-    if value.contains(char::REPLACEMENT_CHARACTER) { Err(NOT_UTF_8) } else { Ok(()) }
+    if value.contains(MARK) { Err(NOT_UTF_8) } else { Ok(()) }
+}
+
+fn utf_8_or_latin_1(line: &[u8]) -> Cow<'_, str> {
+    str::from_utf8(line).map_or_else(|_| encoding_rs::mem::decode_latin1(line), Cow::Borrowed)
 }
 
 fn refuse_first(letter: char, text: &str, why: &str) -> io::Result<()> {
@@ -82,6 +91,18 @@ mod tests {
         assert_eq!(decoded(bytes, NotUtf8::Latin1).as_deref(), Ok("a=1\nb=Köln"));
         let marked = decoded(bytes, NotUtf8::Mark).expect("the parser decides");
         assert_eq!(Vec::from_iter(marked.lines().map(check)), [Ok(()), Err(NOT_UTF_8)]);
+    }
+
+    #[test]
+    fn a_line_in_latin_1_changes_no_other_line() {
+        let bytes = [b"# Gr\xf6\xdfe\n", "dir=dätä".as_bytes()].concat();
+        assert_eq!(decoded(&bytes, NotUtf8::Latin1).as_deref(), Ok("# Größe\ndir=dätä"));
+    }
+
+    #[test]
+    fn a_replacement_character_that_the_file_has_is_text() {
+        let text = decoded("a=\u{fffd}".as_bytes(), NotUtf8::Mark).expect("it is UTF-8");
+        assert_eq!((text.as_str(), check(&text)), ("a=\u{fffd}", Ok(())));
     }
 
     #[test]

@@ -68,7 +68,12 @@ impl fmt::Display for NotHostPort {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let NotHostPort(text) = self;
         write!(f, "'{text}' is not HOST:PORT")?;
-        if text.matches(':').count() > 1 {
+        let (_, port) = HostPort::split(text);
+        if text.contains(' ') {
+            write!(f, "; an address has no spaces, and a list has commas")?;
+        } else if port.is_some_and(|port| port.parse::<u64>().is_ok_and(|port| port > 65_535)) {
+            write!(f, "; a port is at most 65535")?;
+        } else if text.matches(':').count() > 1 {
             write!(f, "; an IPv6 address is written as in [::1]:9092")?;
         }
         Ok(())
@@ -102,10 +107,12 @@ mod tests {
         {
             assert_eq!(text.parse::<HostPort>(), Err(NotHostPort(text.to_owned())));
         }
-        assert_eq!(
-            "::1:9092".parse::<HostPort>().expect_err("it is ambiguous").to_string(),
-            "'::1:9092' is not HOST:PORT; an IPv6 address is written as in [::1]:9092"
-        );
+        for (text, cause) in
+            [("::1:9092", "[::1]:9092"), ("[::1]:70000", "at most 65535"), ("a:1 b:1", "commas")]
+        {
+            let why = text.parse::<HostPort>().expect_err(text).to_string();
+            assert!(why.ends_with(cause), "{why}");
+        }
     }
 
     #[test]

@@ -88,10 +88,15 @@ impl Read for Utf16 {
             let (result, read) =
                 self.decoder.decode_to_string_without_replacement(raw, &mut text, is_last);
             self.from.consume(read);
-            self.text = Cursor::new(text);
             if is_last || result != DecoderResult::InputEmpty {
                 self.end = Some(result);
             }
+            // No text has a zero, but UTF-32 that is read as UTF-16 does.
+            if let Some(zero) = text.find('\0') {
+                text.truncate(zero);
+                self.end = Some(DecoderResult::Malformed(2, 0));
+            }
+            self.text = Cursor::new(text);
         }
         self.text.read(out)
     }
@@ -141,6 +146,7 @@ mod tests {
         for (bytes, cause) in [
             (cut, "gzip"),
             (b"\xff\xfea\0b".into(), "UTF-16"),
+            (b"\xff\xfe\0\0a\0\0\0".into(), "UTF-16"),
             (b"\xff\xfe\x3d\xd8a\0".into(), "UTF-16"),
         ] {
             let why = decoded(Cursor::new(bytes)).expect_err(cause).to_string();

@@ -28,7 +28,7 @@ pub fn host_and_port(text: &str) -> Result<String, String> {
     check_letters(text)?;
     let address = text.parse::<HostPort>().map_err(|why| why.to_string())?;
     if address.host.is_empty() || address.port == 0 {
-        return Err(format!("'{text}' is not HOST:PORT"));
+        return Err(format!("'{text}' is not HOST:PORT; it needs a host, and a port above 0"));
     }
     Ok(text.to_owned())
 }

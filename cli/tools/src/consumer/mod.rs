@@ -32,7 +32,7 @@ pub(crate) struct Args {
     #[arg(long, group = "topics")]
     topic: Option<String>,
     /// The topics whose names match
-    #[arg(long, alias = "whitelist", group = "topics", value_name = "REGEX")]
+    #[arg(long, visible_alias = "whitelist", group = "topics", value_name = "REGEX")]
     include: Option<String>,
     /// Begin with the oldest record, unless the group has committed an offset
     #[arg(long, conflicts_with = "offset")]
@@ -56,7 +56,7 @@ pub(crate) struct Args {
     #[arg(long)]
     isolation_level: Option<String>,
     /// Overrides --command-config: group.id, auto.offset.reset, security.protocol ...
-    #[arg(long, alias = "consumer-property", value_name = "KEY=VALUE")]
+    #[arg(long, visible_alias = "consumer-property", value_name = "KEY=VALUE")]
     command_property: Vec<String>,
     /// The formatter of the records, such as
     /// org.apache.kafka.tools.consumer.OffsetsMessageFormatter
@@ -65,7 +65,7 @@ pub(crate) struct Args {
     /// A property of the formatter: print.key, print.value, print.timestamp, print.partition,
     /// print.offset, print.headers, key.separator, line.separator, headers.separator, null.literal,
     /// value.deserializer ...
-    #[arg(long, alias = "property", value_name = "KEY=VALUE")]
+    #[arg(long, visible_alias = "property", value_name = "KEY=VALUE")]
     formatter_property: Vec<String>,
     /// A file with these properties
     #[arg(long, value_name = "FILE")]

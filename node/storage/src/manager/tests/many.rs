@@ -14,7 +14,7 @@ fn many(home: &Path) -> (LogManager, Vec<FoundLog>) {
     };
     let mut logs: Vec<_> = (0..=LAST).map(create).collect();
     let marks = logs.iter_mut().zip(0..).map(|(log, topic)| mark_of(log, topic));
-    disks.checkpoint(marks.collect()).expect("it is written");
+    disks.last_checkpoint(marks.collect()).expect("it is written");
     for _ in 0..6 {
         disks.checkpoint(vec![grow(&mut logs, LAST)]).expect("it is written");
     }
