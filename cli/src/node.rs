@@ -3,7 +3,7 @@
 
 use std::path::PathBuf;
 
-use kraft_config::{FlushPolicy, Sources, is_secret, variable_of_key};
+use kraft_config::{Sources, is_secret, variable_of_key};
 use kraft_local::configuration::loaded;
 use kraft_local::container;
 use kraft_output::Failure;
@@ -59,14 +59,11 @@ pub fn run(args: &NodeArgs) -> Result<(), Failure> {
     let sources = Sources { in_container, ..Sources::of_process(file, args.set.clone()) };
     let (mut config, warnings) = loaded(&sources)?;
     if in_container {
-        container::format_new_directories(&config)?;
+        let has_volume = !kraft_docker::lacks_volume(&config.metadata_log_dir);
+        container::format_new_directories(&config, has_volume)?;
     }
     if args.no_fsync || kraft_docker::is_disposable(&config.metadata_log_dir) {
         kraft_storage::fs::skip_syncs();
-    }
-    let is_local = args.supervisor.is_some() || kraft_docker::is_stand_in();
-    if is_local && config.flush != FlushPolicy::BeforeAck {
-        kraft_storage::fs::trust_drive_cache();
     }
     config.faults.clone_from(&args.faults);
     let _connection = kraft_docker::enlist(&mut config)?;

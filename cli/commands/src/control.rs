@@ -29,8 +29,8 @@ pub struct KillArgs {
     /// Do not restart them until 'kraft restart'
     #[arg(long)]
     stay_down: bool,
-    /// Their machines lose power: records that were not synced are gone. Without
-    /// log.flush=before-ack these are all of the last segment since the broker's last clean stop
+    /// Their machines lose power: records that were not synced are gone. By default there are none. With
+    /// log.flush=page-cache these are all of the last segment since the broker's last clean stop
     #[arg(long)]
     power_failure: bool,
     /// Their disks die: the logs of all topics are gone. The metadata stays

@@ -33,6 +33,9 @@ pub fn run(args: &DownArgs) -> Result<(), Failure> {
     if args.docker_api {
         return stop_docker_api(args.delete);
     }
+    if args.delete && Cluster::is_unreadable(&args.dir.dir) {
+        return delete(&args.dir.dir, args.force);
+    }
     let cluster = Cluster::load(&args.dir.dir).map_err(|failure| {
         match Home::of_docker_api().and_then(|home| home.engine()) {
             Ok(Some(_)) => failure
@@ -50,26 +53,31 @@ pub fn run(args: &DownArgs) -> Result<(), Failure> {
             "the cluster is down. 'kraft compose up' starts it again, and 'kraft compose down' deletes its records",
         );
     }
-    let (dir, failed) = (&args.dir.dir, || format!("cannot delete '{}'", args.dir.dir.display()));
+    let dir = &args.dir.dir;
     if args.delete {
-        let whole = dir.canonicalize().doing(failed)?;
-        // After `kraft up --dir .` it may have a person's own files.
-        if std::env::current_dir().is_ok_and(|here| here.starts_with(&whole)) {
-            return Err(Failure::new(failed())
-                .because("you are in it")
-                .next("run this from outside, with --dir"));
-        }
-        stop(dir, args.force)?;
-        if whole.exists() {
-            std::fs::remove_dir_all(&whole).doing(failed)?;
-        }
-        return line(&format!("the cluster is down, and '{}' is deleted", whole.display()));
+        return delete(dir, args.force);
     }
     let has_run = stop(dir, args.force)?;
     if !dir.exists() {
         return line("the cluster is down, and its temporary directory is deleted");
     }
     line(if has_run { "the cluster is down" } else { "the cluster is not running" })
+}
+
+fn delete(dir: &Path, force: bool) -> Result<(), Failure> {
+    let failed = || format!("cannot delete '{}'", dir.display());
+    let whole = dir.canonicalize().doing(failed)?;
+    // After `kraft up --dir .` it may have a person's own files.
+    if std::env::current_dir().is_ok_and(|here| here.starts_with(&whole)) {
+        return Err(Failure::new(failed())
+            .because("you are in it")
+            .next("run this from outside, with --dir"));
+    }
+    stop(dir, force)?;
+    if whole.exists() {
+        std::fs::remove_dir_all(&whole).doing(failed)?;
+    }
+    line(&format!("the cluster is down, and '{}' is deleted", whole.display()))
 }
 
 fn stop_docker_api(deletes_volumes: bool) -> Result<(), Failure> {

@@ -11,6 +11,7 @@ use kraft_admin::requests::topics;
 use kraft_client::{Client, NewTopic};
 use kraft_local::cluster::{Cluster, NewCluster, Shape, add_first_users};
 use kraft_local::named_clusters::protector_of;
+use kraft_local::stored;
 use kraft_model::metadata::check_topic_name;
 use kraft_output::{Context, Failure, notice};
 use kraft_transfer::fixture::lines::is_by_hand;
@@ -224,7 +225,7 @@ impl NewClusterArgs {
             std::future::pending(),
         )
         .await?;
-        std::fs::write(dir.join(LOADED), "")
+        stored::write(&dir.join(LOADED), &[], stored::PUBLIC)
             .doing(|| format!("cannot write to '{}'", dir.display()))
     }
 }

@@ -107,10 +107,6 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
     if args.ephemeral {
         return block_on(ephemeral(args, began));
     }
-    // This process only formats the directories. Each node decides for its own syncs.
-    if !args.new.set.iter().any(|(key, _)| key == "log.flush") {
-        kraft_storage::fs::trust_drive_cache();
-    }
     let mut ports = Ports::default();
     let Prepared { mut cluster, set, is_new } = prepare(args, &mut ports)?;
     let here = args.dir.here();
@@ -151,11 +147,26 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
         output::notice(&format!("port {last} is in use, so the schema registry gets another one"));
     }
     let (program, restart) = (this_binary()?, !args.no_restart);
+    let start =
+        Start { began, changes, has_lost_power: !is_new && whole::has_lost_power(&dir, &cluster) };
     let options = SupervisorOptions { dir, program, restart, set, page, registry };
     if args.detach {
-        block_on(detach(args, &cluster, &options, &changes, began))
+        block_on(detach(args, &cluster, &options, &start))
     } else {
-        block_on(foreground(args, &cluster, &options, &changes, began))
+        block_on(foreground(args, &cluster, &options, &start))
+    }
+}
+
+/// What was known before the nodes started.
+struct Start {
+    began: Instant,
+    changes: PortChanges,
+    has_lost_power: bool,
+}
+
+impl Start {
+    async fn losses(&self, cluster: &Cluster) -> String {
+        if self.has_lost_power { whole::losses(cluster).await } else { String::new() }
     }
 }
 
@@ -273,8 +284,7 @@ async fn foreground(
     args: &UpArgs,
     cluster: &Cluster,
     options: &SupervisorOptions,
-    changes: &PortChanges,
-    began: Instant,
+    start: &Start,
 ) -> Result<(), Failure> {
     let (options, page) = serve_page(cluster, options);
     let display = RefCell::new(Display::new(cluster, &options.dir));
@@ -298,10 +308,17 @@ async fn foreground(
             }
         };
         if is_ready {
-            cluster::await_new_ports(cluster, changes).await;
+            cluster::await_new_ports(cluster, &start.changes).await;
             display.borrow_mut().warn(&whole::warnings(&options.dir, cluster));
+            let losses = start.losses(cluster).await;
+            display.borrow_mut().warn(&losses);
             args.new.populate(&options.dir, cluster).await?;
-            display.borrow_mut().ready(ready_message(&options.dir, cluster, began, options.page));
+            display.borrow_mut().ready(ready_message(
+                &options.dir,
+                cluster,
+                start.began,
+                options.page,
+            ));
         } else {
             warn("the cluster is not ready after a minute");
         }
@@ -331,8 +348,7 @@ async fn detach(
     args: &UpArgs,
     cluster: &Cluster,
     options: &SupervisorOptions,
-    changes: &PortChanges,
-    began: Instant,
+    start: &Start,
 ) -> Result<(), Failure> {
     let mut supervisor = Background::start(options)?;
     let ready = whole::watch(&options.dir, cluster, supervisor.ready(cluster)).await;
@@ -345,8 +361,9 @@ async fn detach(
             failure.next(advice)
         }
     })?;
-    cluster::await_new_ports(cluster, changes).await;
+    cluster::await_new_ports(cluster, &start.changes).await;
     whole::warn(&options.dir, cluster);
+    start.losses(cluster).await.lines().for_each(output::notice);
     if let Err(failure) = args.new.populate(&options.dir, cluster).await {
         // As without --detach: nobody expects a cluster from a command that has failed.
         output::notice(&match down::stop(&options.dir, false) {
@@ -359,7 +376,7 @@ async fn detach(
     args.output.first_line(&Started::of(&options.dir, cluster), |_| {
         format!(
             "{}\nit runs in the background; 'kraft down' ends it",
-            ready_message(&options.dir, cluster, began, page)
+            ready_message(&options.dir, cluster, start.began, page)
         )
     })
 }

@@ -3,15 +3,22 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use kraft_admin::health::{RECORDS_LOST, Troubles};
+use kraft_client::Client;
 use kraft_local::cluster::{
     Cause, Cluster, NodeOrder, READY_LIMIT, Stat, SupervisorState, diagnose, end_all, resume_all,
     wait_until_ready,
 };
+use kraft_local::configuration::directories;
 use kraft_local::status::ClusterStatus;
-use kraft_output::{Failure, notice};
+use kraft_output::{Failure, notice, visible};
+use kraft_storage::is_intact;
 
 /// After this time a person wants to know the reason.
 const PATIENCE: Duration = Duration::from_secs(1);
+/// Partitions have their leaders within this time after all brokers are back.
+const ELECTIONS: Duration = Duration::from_secs(3);
+const POLL: Duration = Duration::from_millis(50);
 
 /// Starts the nodes that are held down, resumes those that are paused, ends all ordered faults, and waits until the cluster
 /// is whole. False if it takes too long.
@@ -53,6 +60,37 @@ pub(crate) fn warn(dir: &Path, cluster: &Cluster) {
 pub(crate) fn warnings(dir: &Path, cluster: &Cluster) -> String {
     diagnose(dir, cluster)
         .map_or_else(|failure| format!("warning: {}", failure.reason()), |found| found.warnings())
+}
+
+/// Whether the machine of a broker has gone down since the broker last ran. Ask this before it starts again.
+pub(crate) fn has_lost_power(dir: &Path, cluster: &Cluster) -> bool {
+    let brokers = cluster.nodes.iter().filter(|node| node.broker_port.is_some());
+    let configured = brokers.filter_map(|node| directories(&node.config(dir)).ok());
+    configured.flat_map(|found| found.log_dirs).any(|dir| !is_intact(&dir).unwrap_or(false))
+}
+
+/// The warning about committed records that a power failure has taken. A loss shows when its partition has a leader again.
+pub(crate) async fn losses(cluster: &Cluster) -> String {
+    let client = Client::new(cluster.client_options());
+    let has_leaders = async || {
+        let metadata = client.refresh(None).await.ok()?;
+        let mut partitions = metadata.topics.values().flat_map(|topic| &topic.partitions);
+        partitions.all(|partition| partition.leader.is_some()).then_some(())
+    };
+    let deadline = Instant::now() + ELECTIONS;
+    while has_leaders().await.is_none() && Instant::now() < deadline {
+        tokio::time::sleep(POLL).await;
+    }
+    match Troubles::glance(&client, PATIENCE).await {
+        Ok(findings) => {
+            let lost = findings.iter().filter(|finding| finding.kind == RECORDS_LOST);
+            lost.map(|it| format!("warning: {}\n  next: {}\n", visible(&it.what), it.next))
+                .collect()
+        }
+        Err(failure) => {
+            format!("warning: it is unknown whether records were lost: {}", failure.reason())
+        }
+    }
 }
 
 fn missing(dir: &Path, cluster: &Cluster) -> String {

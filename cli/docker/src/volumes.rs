@@ -12,6 +12,7 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
+use kraft_local::stored;
 use kraft_platform::stand_in::{VOLUME_DATA, VOLUME_LABELS};
 
 use crate::json::Labels;
@@ -50,7 +51,8 @@ impl Volumes {
         let dir = self.dir_of(name)?;
         fs::create_dir_all(dir.join(VOLUME_DATA))?;
         if !dir.join(VOLUME_LABELS).exists() {
-            fs::write(dir.join(VOLUME_LABELS), serde_json::to_vec(labels)?)?;
+            stored::write(&dir.join(VOLUME_LABELS), &serde_json::to_vec(labels)?, stored::PUBLIC)?;
+            stored::keep_directory(&dir)?;
         }
         Ok(dir.join(VOLUME_DATA))
     }

@@ -10,6 +10,7 @@ use kraft_output::Failure;
 pub(crate) const KRAFT_FLUSH: &str = "log.flush";
 pub(crate) const KAFKA_FLUSH: &str = "flush.messages";
 pub(crate) const BEFORE_ACK: &str = "before-ack";
+pub(crate) const PAGE_CACHE: &str = "page-cache";
 const KEYS: [&str; 4] = [MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION, KRAFT_FLUSH, KAFKA_FLUSH];
 
 #[derive(Clone, Copy, Debug)]
@@ -56,7 +57,7 @@ impl Assumptions {
                 self.unclean = Some(value.parse().map_err(|_| wrong("true or false"))?)
             }
             KAFKA_FLUSH | "log.flush.interval.messages" => self.kafka_flushes = Some(count()? == 1),
-            KRAFT_FLUSH if [BEFORE_ACK, "page-cache"].contains(&value.as_str()) => {
+            KRAFT_FLUSH if [BEFORE_ACK, PAGE_CACHE].contains(&value.as_str()) => {
                 self.kraft_flushes = Some(value == BEFORE_ACK);
             }
             KRAFT_FLUSH => return Err(wrong("before-ack or page-cache")),
@@ -76,7 +77,7 @@ impl Assumptions {
         Ok(())
     }
 
-    /// The settings of a partition with these replicas. What is not assumed has Kafka's default.
+    /// The settings of a partition with these replicas. What is not assumed has its default.
     pub fn settings(&self, replicas: Vec<Placement>) -> Result<Settings, Failure> {
         let rules = self.rules.unwrap_or(RuleSet::Kraft);
         Ok(Settings {
@@ -84,18 +85,19 @@ impl Assumptions {
             min_isr: self.min_isr.unwrap_or(1),
             acks: self.acks,
             unclean: self.unclean.unwrap_or(false),
-            flush: self.flush(rules)?.unwrap_or(false),
+            flush: self.flush(rules)?.unwrap_or(rules == RuleSet::Kraft),
             rules,
         })
     }
 
-    /// Whether the brokers are assumed to sync. kraft and Kafka each ignore the other's key, so it must not promise anything.
+    /// Whether the brokers are assumed to sync. The other system's key must not promise anything: Kafka ignores kraft's, and
+    /// with Kafka's a kraft broker still counts a power failure as a loss.
     pub(crate) fn flush(&self, rules: RuleSet) -> Result<Option<bool>, Failure> {
         let (own, foreign, what, other_rules) = match rules {
             RuleSet::Kraft => (
                 self.kraft_flushes,
                 self.kafka_flushes,
-                "flush.messages has no effect in kraft",
+                "the search does not know flush.messages for kraft",
                 "kafka",
             ),
             _ => (self.kafka_flushes, self.kraft_flushes, "Apache Kafka has no log.flush", "kraft"),

@@ -157,7 +157,9 @@ impl Cluster {
             None if is_kraft => flushing_brokers(&self.brokers, &mut self.warnings),
             None => Flushing::EveryRecords(values(client, &names, KAFKA_FLUSH, None).await?),
         };
-        if is_kraft {
+        let all_flush =
+            matches!(&self.flushing, Flushing::Brokers(ids) if ids.len() == self.brokers.0.len());
+        if is_kraft && !all_flush {
             self.warnings.extend(warning_of_kafkas_flush(client, &names).await?);
         }
         Ok(())
@@ -263,6 +265,6 @@ async fn warning_of_kafkas_flush(
     let values = asked.doing(|| format!("cannot read {KAFKA_FLUSH}"))?;
     let first = values.iter().find(|(_, value)| *value == "1");
     Ok(first.map(|(topic, _)| {
-        format!("{KAFKA_FLUSH}=1, as of topic {topic}, has no effect in kraft: its brokers have {KRAFT_FLUSH}={BEFORE_ACK} for that")
+        format!("{KAFKA_FLUSH}=1, as of topic {topic}, is not counted: only with {KRAFT_FLUSH}={BEFORE_ACK} does a broker stay eligible after a power failure")
     }))
 }

@@ -21,7 +21,7 @@ use kraft_model::replica::Acks;
 use kraft_output::{Context, Failure};
 use kraft_records::{BatchIter, BatchView, values};
 
-use crate::assumptions::{BEFORE_ACK, KRAFT_FLUSH};
+use crate::assumptions::{BEFORE_ACK, KRAFT_FLUSH, PAGE_CACHE};
 
 const TOPIC: &str = "story";
 /// The time for one step. A step takes a few seconds at most on an idle machine.
@@ -49,7 +49,9 @@ pub(crate) struct Stage<'a> {
 
 impl Stage<'_> {
     pub(crate) async fn start(settings: &Settings) -> Result<Stage<'_>, Failure> {
-        let keys = KEYS.into_iter().chain(settings.flush.then_some((KRAFT_FLUSH, BEFORE_ACK)));
+        let keys = KEYS
+            .into_iter()
+            .chain([(KRAFT_FLUSH, if settings.flush { BEFORE_ACK } else { PAGE_CACHE })]);
         let keys = Vec::from_iter(keys.map(|(key, value)| (key.to_owned(), value.to_owned())));
         let shape = Shape::Separate { controllers: 1, brokers: settings.replicas.len() + 1 };
         let new = NewCluster { settings: &keys, ..NewCluster::of(shape) };

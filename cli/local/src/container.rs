@@ -4,12 +4,15 @@
 use std::path::{Path, PathBuf};
 
 use kraft_admin::ids::random_id;
+use kraft_admin::quorum::address;
 use kraft_config::{NodeConfig, Voter, parse_voter};
 use kraft_model::ReplicaKey;
 use kraft_output::{Failure, notice};
 use kraft_platform::stand_in::locate;
 use kraft_storage::{VoterEndpoint, VoterNode};
+use kraft_text::HostPort;
 
+use crate::empty_voter;
 use crate::founding::founding_address;
 use crate::storage::{Identity, format, read};
 
@@ -44,8 +47,9 @@ pub fn is_written_by_images(file: &Path) -> bool {
     dirs.iter().any(is_usual) && !locate(file).exists() && is_in_image()
 }
 
-/// Formats the directories that are not formatted yet, with the cluster id of the environment.
-pub fn format_new_directories(config: &NodeConfig) -> Result<(), Failure> {
+/// Formats the directories that are not formatted yet, with the cluster id of the environment. A voter that
+/// `has_volume` first makes sure that its vote can do no harm.
+pub fn format_new_directories(config: &NodeConfig, has_volume: bool) -> Result<(), Failure> {
     let variable = |name| std::env::var(name).ok().filter(|value| !value.trim().is_empty());
     // All but the first are Bitnami's.
     let cluster =
@@ -66,11 +70,16 @@ pub fn format_new_directories(config: &NodeConfig) -> Result<(), Failure> {
                 "give it an empty volume ('docker compose down --volumes' deletes all their data)",
             ));
     }
-    format_for(config, cluster.as_deref().unwrap_or(default).trim(), &first)
+    format_for(config, cluster.as_deref().unwrap_or(default).trim(), &first, has_volume)
 }
 
 /// `first`: the first voters of a dynamic quorum.
-fn format_for(config: &NodeConfig, cluster: &str, first: &str) -> Result<(), Failure> {
+fn format_for(
+    config: &NodeConfig,
+    cluster: &str,
+    first: &str,
+    has_volume: bool,
+) -> Result<(), Failure> {
     let is_new = |dir: &Path| read(dir).map(|found| found.is_none());
     let mut voters = Vec::new();
     if config.roles.controller && config.voters.is_empty() && is_new(&config.metadata_log_dir)? {
@@ -93,11 +102,9 @@ fn format_for(config: &NodeConfig, cluster: &str, first: &str) -> Result<(), Fai
         if is_new(&dir)? {
             notice(&format!("{} is empty: the node begins with a new disk", dir.display()));
             let has_votes = config.roles.controller && dir == config.metadata_log_dir;
-            if has_votes && config.voters.len().max(voters.len()) > 1 {
-                notice(
-                    "if this controller has voted before, its votes and records are lost: stop it, and see \
-                     \"A controller's disk is dead\" in docs/recovery.md",
-                );
+            let others = other_voters(config, &voters);
+            if has_votes && !others.is_empty() && has_volume {
+                empty_voter::wait(config, &others)?;
             }
             let (directory_id, voters) = match own.filter(|_| has_votes) {
                 Some(own) => (own.key.directory.to_string(), &voters[..]),
@@ -108,6 +115,16 @@ fn format_for(config: &NodeConfig, cluster: &str, first: &str) -> Result<(), Fai
         }
     }
     Ok(())
+}
+
+/// The addresses of the other voters of a static quorum, or of those with which a dynamic one begins. None for an observer.
+fn other_voters(config: &NodeConfig, first: &[VoterNode]) -> Vec<String> {
+    let fixed =
+        config.voters.iter().map(|it| (it.id, HostPort::new(&it.host, it.port).to_string()));
+    let first = first.iter().filter_map(|it| Some((it.key.id, address(it.endpoints.first()?))));
+    let (own, others): (Vec<_>, Vec<_>) =
+        fixed.chain(first).partition(|(id, _)| *id == config.node_id);
+    others.into_iter().filter(|_| !own.is_empty()).map(|(_, address)| address).collect()
 }
 
 fn first_voters(config: &NodeConfig, list: &str) -> Result<Vec<VoterNode>, String> {
@@ -145,13 +162,13 @@ mod tests {
     fn a_new_directory_is_formatted_once() {
         let dir = tempfile::tempdir().expect("a temporary directory can be made");
         let config = NodeConfig::on_loopback(NodeId(1), dir.path(), &[]).expect("valid");
-        format_for(&config, "MkU3OEVBNTcwNTJENDM2Qk", "").expect("it is new");
+        format_for(&config, "MkU3OEVBNTcwNTJENDM2Qk", "", true).expect("it is new");
         let first = read(dir.path()).expect("it is readable");
         let cluster = first.as_ref().map(|identity| identity.cluster_id.as_str());
         assert_eq!(cluster, Some("MkU3OEVBNTcwNTJENDM2Qk"));
         let file = std::fs::read_to_string(dir.path().join("meta.properties")).expect("it exists");
         assert!(file.contains("cluster.id=MkU3OEVBNTcwNTJENDM2Qg\n"), "{file}");
-        format_for(&config, CLUSTER, "").expect("it is left as it is");
+        format_for(&config, CLUSTER, "", true).expect("it is left as it is");
         assert_eq!(read(dir.path()).expect("it is readable"), first);
     }
 }

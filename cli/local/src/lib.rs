@@ -5,6 +5,7 @@
 //! * [`chaos`] breaks such a cluster again and again.
 //! * [`target`] finds the cluster that a command means: a local one, or one with an address or a name.
 //! * [`configuration`], [`storage`], [`format`](mod@format), [`joining`] and [`container`] prepare a single node.
+//! * [`stored`] writes the files that commands keep.
 //!
 //! A node is always another process, `kraft node`. This crate does not link its code.
 
@@ -14,6 +15,7 @@ pub mod chaos;
 pub mod cluster;
 pub mod configuration;
 pub mod container;
+mod empty_voter;
 mod first_voters;
 pub mod format;
 mod founding;
@@ -23,5 +25,6 @@ pub mod program;
 pub mod quoting;
 pub mod status;
 pub mod storage;
+pub mod stored;
 pub mod target;
 pub mod verify;

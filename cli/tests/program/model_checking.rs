@@ -60,7 +60,11 @@ fn the_exit_code_says_whether_so_many_faults_can_lose_a_record() {
     prints(0, &format!("{two} --survive 1"), &["no loss with up to 1 fault, within the bounds"]);
     prints(3, &format!("{two} --survive 2"), &["2 faults can lose", "FAILED"]);
     prints(3, &format!("{two} --survive 0 --acks 1"), &["No fault is needed", "planned restart"]);
-    prints(3, &format!("{two} --survive 1 --racks a"), &["Rack a (brokers 1 and 2) loses power"]);
+    prints(
+        3,
+        &format!("{two} --survive 1 --racks a --set log.flush=page-cache"),
+        &["Rack a (brokers 1 and 2) loses power"],
+    );
     prints(1, &format!("{two} --survive 1 --states 50"), &["cannot tell", "--states"]);
 }
 
@@ -91,8 +95,11 @@ fn power_failures_and_lost_disks_are_counted_apart() {
         let keys = ["proved", "tolerated_lost_disks", "tolerates_all_power_failures"];
         json!(keys.map(|key| &answer["answers"][0]["data_loss"][key]))
     };
-    let flushed = "min.insync.replicas=2 --set log.flush=before-ack";
-    assert_eq!(tolerance("min.insync.replicas=2"), json!([true, 1, false]));
+    let flushed = "min.insync.replicas=2";
+    assert_eq!(
+        tolerance("min.insync.replicas=2 --set log.flush=page-cache"),
+        json!([true, 1, false])
+    );
     assert_eq!(tolerance(flushed), json!([true, 1, true]));
     assert_eq!(tolerance(&format!("{flushed} --acks 1")), json!([false, null, false]));
 }

@@ -68,6 +68,13 @@ impl Image {
         }
     }
 
+    /// False while the `min.insync.replicas` of all brokers is the 1 with which a cluster begins if no file has the key.
+    pub fn has_chosen_min_isr(&self) -> bool {
+        let stored = |name| self.config(ResourceKind::Broker, "", name);
+        stored(MIN_INSYNC_REPLICAS).is_some_and(|value| value.trim() != "1")
+            || stored(config::MIN_ISR_OF_ONE_IS_CHOSEN).is_some()
+    }
+
     /// Whether `broker` with the epoch `registration` can act on this image (L6). In an image from
     /// before its registration it may be the leader of an epoch from which it has lost records in a
     /// restart.
@@ -81,7 +88,7 @@ impl Image {
     }
 
     /// The part of the image that a replica of this partition needs. `None` if there is no such
-    /// partition. `default_min_isr` and `flush_before_ack` are the node's configuration.
+    /// partition. `default_min_isr` is the node's configuration, and `flush_before_ack` the topic's.
     pub fn replica_view(
         &self,
         id: TopicPartition,

@@ -57,13 +57,15 @@ pub(super) struct Health {
 /// when it was written. If unflushed data may have been lost, so may a truncation. There may then
 /// be other records below the checkpoint, and consumers must not read them. The leader soon sends
 /// the right high watermark.
+///
+/// It `is_same_log` if nothing was lost, or if the last record below the checkpoint has the epoch that was checkpointed with it.
 pub fn initial_high_watermark<R: Rules>(
     rules: R,
     checkpoint: Offset,
     log_start: Offset,
-    is_intact: bool,
+    is_same_log: bool,
 ) -> Offset {
-    if is_intact || rules.injects(Bug::TrustCheckpoint) { checkpoint } else { log_start }
+    if is_same_log || rules.injects(Bug::TrustCheckpoint) { checkpoint } else { log_start }
 }
 
 /// The state on which waiting fetches of followers and consumers depend.

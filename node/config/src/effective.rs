@@ -1,12 +1,17 @@
 //! The effective value of a configuration key and its source, in this order: the topic's own
 //! configuration, this broker's, all brokers', the configuration file, the default.
 
+use kraft_model::coordinator::TRANSACTIONS_TOPIC;
 use kraft_model::metadata::config::{
     Change, NodeKey, TopicKey, node_key, removed_topic_key, topic_key,
 };
 use kraft_model::metadata::{Configs, Image, ResourceKind};
+use kraft_model::schemas::SCHEMAS_TOPIC;
 
-use crate::NodeConfig;
+use crate::{FlushPolicy, NodeConfig};
+
+/// The keys with which Kafka's users ask for fsyncs.
+pub const FLUSH_INTERVALS: [&str; 2] = ["flush.messages", "flush.ms"];
 
 /// The source of a value. The number is the one in DescribeConfigs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -41,6 +46,18 @@ impl Effective<'_> {
         let own = self.dynamic(ResourceKind::Topic, topic).and_then(|set| set.get(key.name));
         let own = own.map(|value| setting(key.name, value.clone(), Source::Topic));
         own.into_iter().chain(self.topic_default(key)).collect()
+    }
+
+    /// Whether a topic's records are on disk before they are acknowledged.
+    pub fn flushes_before_ack(&self, topic: &str) -> bool {
+        // The journal makes that cheap, and it satisfies every interval.
+        let has_interval =
+            |key| self.topic_value(topic, key).parse().is_ok_and(|it: i64| it < i64::MAX);
+        // An id that a power failure takes away would be given out again, and then mean two things.
+        let gives_out_ids = [SCHEMAS_TOPIC, TRANSACTIONS_TOPIC].contains(&topic);
+        self.config.flush == FlushPolicy::BeforeAck
+            || gives_out_ids
+            || FLUSH_INTERVALS.into_iter().any(has_interval)
     }
 
     /// The values of a topic's key for topics that do not set it, the effective one first.

@@ -129,6 +129,8 @@ pub struct NodeConfig {
 
     /// `log.flush`: whether acknowledgements wait for an fsync.
     pub flush: FlushPolicy,
+    /// `log.journal.bytes`
+    pub journal_bytes: u64,
     /// `log.min.free.bytes`. Without it the size of the disk decides.
     pub min_free_bytes: Option<u64>,
     pub auto_create_topics: bool,
@@ -136,7 +138,10 @@ pub struct NodeConfig {
     /// `legacy.clients.enable`
     pub legacy_clients: bool,
     pub num_partitions: i32,
-    pub default_replication_factor: i16,
+    /// `None`: up to three.
+    pub default_replication_factor: Option<i16>,
+    /// Whether a new topic with three replicas gets `min.insync.replicas=2`.
+    pub raises_min_isr: bool,
     pub retention_check_interval: Duration,
     pub watermark_checkpoint_interval: Duration,
     pub scrub_bytes_per_second: u64,

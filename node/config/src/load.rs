@@ -158,6 +158,7 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
         replica_fetch_max_bytes: reader.count("replica.fetch.max.bytes"),
         replica_fetch_response_max_bytes: reader.count("replica.fetch.response.max.bytes"),
         flush: flush(reader),
+        journal_bytes: reader.number("log.journal.bytes") as u64,
         min_free_bytes: reader.text("log.min.free.bytes").and_then(|bytes| bytes.parse().ok()),
         auto_create_topics: reader.flag("auto.create.topics.enable"),
         delete_topics: reader.flag("delete.topic.enable"),
@@ -169,7 +170,9 @@ pub(super) fn read(reader: &mut Reader) -> NodeConfig {
         unclean_leader_election_interval: reader.millis("unclean.leader.election.interval.ms"),
         metadata_check_interval: reader.millis("metadata.log.check.interval.ms"),
         num_partitions: reader.number("num.partitions") as i32,
-        default_replication_factor: reader.number("default.replication.factor") as i16,
+        default_replication_factor: is_fixed(reader, "default.replication.factor")
+            .then(|| reader.number("default.replication.factor") as i16),
+        raises_min_isr: !is_fixed(reader, "min.insync.replicas"),
         metadata_snapshot_bytes: reader
             .number("metadata.log.max.record.bytes.between.snapshots")
             .unsigned_abs(),
@@ -314,7 +317,9 @@ fn check_pairs(reader: &mut Reader) {
         let message = format!("requests above {CLIENT_FRAME} bytes are refused anyway");
         reader.warn("socket.request.max.bytes", message);
     }
-    if reader.number("min.insync.replicas") > reader.number("default.replication.factor") {
+    let has_factor = is_fixed(reader, "default.replication.factor");
+    let factor = if has_factor { reader.number("default.replication.factor") } else { 3 };
+    if reader.number("min.insync.replicas") > factor {
         let message = "above default.replication.factor: for topics that set neither, the \
                        replication factor is used";
         reader.warn("min.insync.replicas", message);
@@ -386,10 +391,15 @@ fn connections_max_idle(reader: &Reader) -> Duration {
     if is_never { NEVER } else { reader.millis("connections.max.idle.ms") }
 }
 
+/// Whether a key of replication has a value: the user's, or in a stand-in the 1 of the image for which it stands.
+fn is_fixed(reader: &Reader, key: &'static str) -> bool {
+    reader.is_given(key) || StandIn::of_this_process().is_some()
+}
+
 fn flush(reader: &Reader) -> FlushPolicy {
     match reader.text("log.flush").as_deref() {
-        Some("before-ack") => FlushPolicy::BeforeAck,
-        _ => FlushPolicy::PageCache,
+        Some("page-cache") => FlushPolicy::PageCache,
+        _ => FlushPolicy::BeforeAck,
     }
 }
 

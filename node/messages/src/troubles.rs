@@ -39,6 +39,8 @@ impl TroubleEntry {
     pub const UNCREATED: i16 = 7;
     /// The log of the active controller with the id `to` does not continue the broker's copy of the metadata.
     pub const NOT_CONTINUED: i16 = 8;
+    /// A power failure has taken the committed records from `from` up to `to` from the partition.
+    pub const LOST: i16 = 9;
 
     /// The tag of an entry's reason.
     const REASON_TAG: usize = 0;

@@ -131,6 +131,8 @@ impl Shape {
             format!("log.dirs={}", self.log_dirs(id).join(",")),
             format!("listeners={listeners}"),
             format!("controller.quorum.{}={}", quorum.0, quorum.1.join(",")),
+            // The smallest journal, so that its files take turns.
+            "log.journal.bytes=131072".to_owned(),
             format!("log.flush={}", if self.flushes { "before-ack" } else { "page-cache" }),
             // This applies to the internal topics, too.
             "min.insync.replicas=2".to_owned(),

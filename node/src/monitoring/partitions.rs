@@ -148,4 +148,7 @@ pub(super) fn register_partitions(registry: &mut Registry, partitions: &shard::M
         counter.inc_by(value.load(Ordering::Relaxed));
         registry.register(name, help, counter);
     }
+    let syncs: Counter = Counter::default();
+    syncs.inc_by(kraft_storage::fs::syncs());
+    registry.register("disk_syncs", "Syncs of logs, journals and checkpoints", syncs);
 }

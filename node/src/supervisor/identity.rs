@@ -192,7 +192,8 @@ mod tests {
     use kraft_storage::{format, is_intact};
 
     fn node(home: &std::path::Path) -> Identity {
-        let config = NodeConfig::on_loopback(NodeId(1), home, &[]).expect("it is right");
+        let settings = [("log.flush", "page-cache")];
+        let config = NodeConfig::on_loopback(NodeId(1), home, &settings).expect("it is right");
         Identity::open(&config).expect("the directory is usable")
     }
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 use kraft_base::controller_requests;
 use kraft_config::NodeConfig;
 use kraft_controller::client::ControllerClient;
-use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, MIN_ISR_OF_ONE_IS_CHOSEN};
+use kraft_model::metadata::config::MIN_INSYNC_REPLICAS;
 use kraft_model::metadata::{ConfigChange, ConfigOp, Image, ResourceKind};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
@@ -30,9 +30,8 @@ struct Stored {
 
 impl Stored {
     fn of(image: &Image) -> Option<Stored> {
-        let stored = |name| image.config(ResourceKind::Broker, "", name);
-        let value = stored(MIN_INSYNC_REPLICAS)?.trim().parse().ok()?;
-        Some(Stored { value, is_chosen: value != 1 || stored(MIN_ISR_OF_ONE_IS_CHOSEN).is_some() })
+        let value = image.config(ResourceKind::Broker, "", MIN_INSYNC_REPLICAS)?;
+        Some(Stored { value: value.trim().parse().ok()?, is_chosen: image.has_chosen_min_isr() })
     }
 }
 
@@ -45,7 +44,11 @@ pub(super) async fn follow(
     let Some(file) = config.given_number(MIN_INSYNC_REPLICAS) else { return pending().await };
     let mut reported = None;
     loop {
-        let differs = |stored: &Stored| stored.value != file && Some(*stored) != reported;
+        // A 1 is stored too, unless the controllers have it in their files: otherwise new topics would get 2.
+        let is_unknown = |stored: &Stored| !stored.is_chosen && !config.roles.controller;
+        let differs = |stored: &Stored| {
+            (stored.value != file || is_unknown(stored)) && Some(*stored) != reported
+        };
         if images.wait_for(|image| Stored::of(image).filter(differs).is_some()).await.is_err() {
             // The quorum has ended, which stops the process.
             return pending().await;

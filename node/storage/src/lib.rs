@@ -25,6 +25,7 @@
 //! | `repair` | finds damaged records, and puts those of another replica in their place |
 //! | `cleaner` | compaction |
 //! | `log` | a log of segments: append, read, flush, truncate, retention; producers and transactions |
+//! | `journal` | the write-ahead journal of a log directory |
 //! | `segment` | one segment and its indexes |
 //! | `read` | reads the batches in a file, and checks them |
 //! | `state_files` | checkpoints and other small files |
@@ -42,6 +43,7 @@ mod directory;
 mod disk;
 mod error;
 pub mod fs;
+mod journal;
 mod limits;
 mod log;
 mod manager;
@@ -69,6 +71,7 @@ pub use disk::log_path::LogPath;
 pub use disk::open_files::OpenFiles;
 pub(crate) use error::is_disk_full;
 pub use error::{StorageError, advice, causes, explain};
+pub use journal::{CommitJob, Committed};
 pub use kraft_records::{BatchError, RecordBatch, Records};
 pub use limits::SEGMENTS_AT_ONCE;
 pub use log::jobs::{DeleteJob, FlushJob, Flushed};
@@ -77,7 +80,7 @@ pub use log::timestamp::{TimestampHit, TimestampPlan};
 pub use log::{LogConfig, SegmentedLog};
 pub use manager::{
     Background, DirectoryState, FoundLog, LogManager, Mark, OpenError, Opened, Stray,
-    lose_all_logs, lose_unsynced_records, pretend_reboot, read_high_watermarks, sync_names,
+    lose_all_logs, lose_unsynced_records, pretend_reboot, read_high_watermarks,
 };
 pub use metadata_log::{
     ForgetDamage, LogVersion, METADATA_LOG, MetadataCheck, MetadataLog, MetadataRecovery,

@@ -33,11 +33,11 @@ pub(crate) const RESUME_BYTES: u64 = 1024 * 1024;
 
 /// A directory with fewer logs writes its checkpoints completely each time. That costs little more than their fsyncs, and
 /// keeps Kafka's files up to date.
-pub(crate) const JOURNAL_FROM_LOGS: usize = 256;
+pub(crate) const CHANGE_LOG_FROM_LOGS: usize = 256;
 
-/// The longest journal of checkpoints. A start reads it, and the complete write that replaces it costs about as much as its
+/// The longest change log of checkpoints. A start reads it, and the complete write that replaces it costs about as much as its
 /// lines have.
-pub(crate) const JOURNAL_LINES_PER_LOG: usize = 2;
+pub(crate) const CHANGE_LOG_LINES_PER_LOG: usize = 2;
 
 /// A start reads the batches behind the last entry of a time index if they are at most so many bytes. There are more only
 /// if timestamps do not rise, and these are read when retention or a search needs them.
@@ -48,3 +48,41 @@ pub(crate) const WORTH_FREEING: u64 = 64 * 1024;
 
 /// A step of retention ends after so many bytes. It reads a segment from its largest timestamp on, which may be its first.
 pub(crate) const RETENTION_READ: u64 = 64 * 1024 * 1024;
+
+/// The sizes of a journal, all in proportion to `log.journal.bytes`. The figures below are those of the default.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct JournalLimits {
+    pub bytes: u64,
+}
+
+impl Default for JournalLimits {
+    fn default() -> JournalLimits {
+        JournalLimits { bytes: 256 * 1024 * 1024 }
+    }
+}
+
+impl JournalLimits {
+    /// More than the headers of a frame and an entry take.
+    pub(crate) const OVERHEAD: u64 = 64;
+
+    /// The frames of one file: nearly 128 MiB. The rest is for its header, and for the room that is written in advance.
+    pub(crate) fn file(self) -> u64 {
+        self.bytes / 2 - 2 * self.step()
+    }
+
+    /// The most room that is written in advance at once: 1 MiB, which delays a commit by about a millisecond.
+    pub(crate) fn step(self) -> u64 {
+        self.bytes / 256
+    }
+
+    /// The largest append that goes to the journal: 128 KiB. To write more a second time takes longer than to sync its segment.
+    pub(crate) fn entry(self) -> u64 {
+        (self.bytes / 16).min(128 * 1024)
+    }
+
+    /// The size from which a file with entries of so many logs gives way to the other. Each of them then syncs its segments, so
+    /// it is 64 KiB for each log, from 4 MiB up to half of the file.
+    pub(crate) fn turn(self, logs: u64) -> u64 {
+        (logs * (self.bytes / 4096)).clamp(self.bytes / 64, self.bytes / 4)
+    }
+}

@@ -11,9 +11,11 @@ use serde_json::{Value, json};
 
 use crate::damage::operator::{IN_RECORDS, Operator};
 
-/// One node with the topic `t`.
+const PAGE_CACHE: [&str; 2] = ["--set", "log.flush=page-cache"];
+
+/// One node with the topic `t`, whose records a power failure loses.
 fn single() -> Operator {
-    Operator::up("--combined 1 --topic t:1")
+    Operator::up("--combined 1 --topic t:1 --set log.flush=page-cache")
 }
 
 fn produce(kafka: &Operator, arguments: &str, count: usize) {
@@ -48,15 +50,16 @@ fn run(options: &[&str], script: &str) -> Output {
 }
 
 #[test]
-fn a_run_passes_with_one_line_after_all_nodes_were_killed() {
-    let output = run(&[], r#""$KRAFT" kill 1 2 3"#);
+fn a_run_passes_with_one_line_after_a_power_failure_of_all_nodes() {
+    let output = run(&[], r#""$KRAFT" kill 1 2 3 --power-failure"#);
     assert_ends(&output, 0, "1,000 acknowledged records are all there\n");
 }
 
 #[test]
-fn a_run_fails_after_a_power_failure_of_all_nodes_unless_that_is_allowed() {
+fn a_run_fails_after_the_loss_of_all_page_caches_unless_that_is_allowed() {
     let (script, loss) =
         (r#""$KRAFT" kill 1 2 3 --power-failure"#, "orders/0 has lost offsets 0 to 999\n");
+    let run = |options: &[&str], script| run(&[&PAGE_CACHE, options].concat(), script);
     assert_ends(&run(&[], script), 3, loss);
     assert_ends(&run(&["--allow", "acknowledged-loss"], script), 0, loss);
     assert_ends(&run(&["--allow", "lost-records"], script), 3, loss);
@@ -64,7 +67,7 @@ fn a_run_fails_after_a_power_failure_of_all_nodes_unless_that_is_allowed() {
 
 #[test]
 fn heal_names_the_records_that_two_power_failures_have_lost() {
-    let kafka = Operator::up("--controllers 1 --brokers 3");
+    let kafka = Operator::up("--controllers 1 --brokers 3 --set log.flush=page-cache");
     kafka.create("2,3,4", "--partitions 1");
     produce(&kafka, "t", 10);
     kafka.run("kill 4 --stay-down");
@@ -256,7 +259,7 @@ fn verify_fails_in_the_stories_with_one_replica_in_sync() {
 
 #[test]
 fn verify_fails_in_the_stories_with_two_replicas_in_sync() {
-    for more in ["", "--set log.flush=before-ack", "--racks east,west"] {
+    for more in ["", "--set log.flush=page-cache", "--racks east,west"] {
         assert_story_fails_verify(3, 2, more);
     }
 }

@@ -97,9 +97,9 @@ fn an_operators_min_insync_replicas_stays_and_the_files_get_a_warning() {
 
 #[test]
 fn keys_that_the_controller_decides_get_a_warning_on_a_broker() {
-    let cluster = start_with("unclean.leader.election.enable=true\ndefault.replication.factor=2");
+    let cluster = start_with("unclean.leader.election.enable=true\ndefault.replication.factor=1");
     wait_for_lines(&cluster, "unclean.leader.election.enable: has no effect on a broker", 1);
     let broker = cluster.node(2).address();
     assert_eq!(wire::create_topic(broker, "t", -1, -1, &[]).expect("an answer"), 0);
-    wait_for_lines(&cluster, "default.replication.factor=2 in this broker's file has no effect", 1);
+    wait_for_lines(&cluster, "default.replication.factor=1 in this broker's file has no effect", 1);
 }

@@ -202,7 +202,7 @@ fn the_story_for_acks_1_loses_its_record_on_real_processes() {
 
 #[test]
 fn a_power_failure_loses_only_what_was_not_synced() {
-    let kafka = Operator::up("--combined 1 --topic orders");
+    let kafka = Operator::up("--combined 1 --topic orders --set log.flush=page-cache");
     write(&kafka, "synced by a clean stop\n");
     kafka.run("restart 1");
     write(&kafka, "in the page cache\n");

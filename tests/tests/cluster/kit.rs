@@ -64,7 +64,7 @@ fn a_producer_survives_errors_and_a_slow_network() {
 
 #[test]
 fn a_lost_record_fails_the_test() {
-    let kafka = kafka(&["--combined", "1", "--topic", "orders:1", "--set", "log.flush=before-ack"]);
+    let kafka = kafka(&["--combined", "1", "--topic", "orders:1"]);
     let address = kafka.bootstrap.parse().expect("an address");
     let mut broker = wire::Connection::open(address).expect("it listens");
     let batch = batch(&[b"paid"], Producer::NONE);
@@ -85,7 +85,16 @@ fn a_lost_record_fails_the_test() {
 
 #[test]
 fn a_test_may_lose_records_on_purpose() {
-    let kafka = kafka(&["--combined", "1", "--topic", "orders:1", "--allow", "acknowledged-loss"]);
+    let kafka = kafka(&[
+        "--combined",
+        "1",
+        "--topic",
+        "orders:1",
+        "--allow",
+        "acknowledged-loss",
+        "--set",
+        "log.flush=page-cache",
+    ]);
     write(&kafka, &["orders"], "paid\n");
     kafka.power_failure(&[Which::Node(1)]);
     kafka.verify();

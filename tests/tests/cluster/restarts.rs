@@ -29,7 +29,7 @@ struct Stage {
 
 impl Stage {
     fn new() -> Stage {
-        let cluster = Cluster::start(&Layout::split(3, 3).traced());
+        let cluster = Cluster::start(&Layout::split(3, 3).traced().set("log.flush", "page-cache"));
         let brokers: Vec<SocketAddr> =
             cluster.brokers().iter().map(|id| cluster.node(*id).address()).collect();
         let code = wire::create_topic(brokers[0], "t", 1, 3, &[("min.insync.replicas", "2")]);

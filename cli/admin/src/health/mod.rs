@@ -22,7 +22,7 @@ pub use controllers::Controllers;
 pub use finding::{Finding, Offsets};
 use finding::{MAKE_ROOM, finding};
 use kraft_output::{Context, Failure, counted, size};
-pub use stuck::Troubles;
+pub use stuck::{RECORDS_LOST, Troubles};
 
 /// A broker that knows no active controller waits for one.
 const QUORUM_PATIENCE: Duration = Duration::from_secs(10);

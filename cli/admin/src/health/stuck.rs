@@ -1,5 +1,6 @@
 //! What the brokers report about stuck clients, with the remedies. `kraft health`, `kraft status` and the live page show it.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
@@ -15,6 +16,8 @@ use kraft_output::{Context, Failure, list, size};
 
 /// A text names so many places. JSON has all.
 const SHOWN: usize = 5;
+/// The kind of the finding about a power failure.
+pub const RECORDS_LOST: &str = "records-lost";
 const MOVES_PATIENCE: Duration = Duration::from_millis(300);
 
 #[derive(Debug, Default)]
@@ -91,7 +94,7 @@ impl Troubles {
         moving: &BTreeSet<PartitionName>,
     ) -> Vec<Finding> {
         let (mut damaged, mut unloadable, mut hanging) = (Vec::new(), Vec::new(), Vec::new());
-        let (mut loading, mut others) = (BTreeSet::new(), Vec::new());
+        let (mut lost, mut loading, mut others) = (Vec::new(), BTreeSet::new(), Vec::new());
         let (mut held, mut refused) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::new());
         for &(broker, ref trouble) in &self.reported {
             let at = |partition, at: i64| StuckOffsets {
@@ -102,6 +105,9 @@ impl Troubles {
             match trouble {
                 Trouble::Damaged(partition, offsets) => {
                     damaged.push(StuckOffsets { partition, broker, offsets: offsets.clone() });
+                }
+                Trouble::Lost(partition, offsets) => {
+                    lost.push(StuckOffsets { partition, broker, offsets: offsets.clone() });
                 }
                 Trouble::Unloadable(partition, offset) => unloadable.push(at(partition, *offset)),
                 Trouble::Hanging(partition, offset) => hanging.push(at(partition, *offset)),
@@ -122,7 +128,8 @@ impl Troubles {
                 _ => others.push(unknown(broker)),
             }
         }
-        let mut found = damage(&damaged, metadata, moving);
+        let mut found = Vec::from_iter(losses(lost));
+        found.extend(damage(&damaged, metadata, moving));
         found.extend(coordinators(&unloadable).into_iter().chain(transactions(&hanging)));
         found.extend(held.iter().filter_map(|(by, places)| held_writes(*by, places)));
         found.extend(refused.into_values());
@@ -157,6 +164,15 @@ fn at_places<'a>(
     partitions.dedup();
     let found = finding(kind, format!("{state}: {shown}"), next);
     (!offsets.is_empty()).then_some(Finding { partitions, offsets, ..found })
+}
+
+/// Several replicas may know of one loss. The one that knows of most records speaks for all.
+fn losses(mut lost: Vec<StuckOffsets>) -> Option<Finding> {
+    lost.sort_by_key(|it| (it.partition, Reverse(it.offsets.end)));
+    lost.dedup_by_key(|it| it.partition);
+    let next = "write the records again from their source, and check the consumers' offsets; without log.flush=page-cache \
+                a power failure loses none. This is shown until the brokers restart";
+    at_places(RECORDS_LOST, "committed records were lost with the page cache", &lost, next)
 }
 
 /// The topic for a command, if there is only one.

@@ -16,6 +16,8 @@ const FLEXIBLE: i16 = 2;
 pub enum Trouble {
     /// The broker's replica lacks the records at these offsets.
     Damaged(PartitionName, Range<i64>),
+    /// A power failure has taken the committed records at these offsets from the partition.
+    Lost(PartitionName, Range<i64>),
     /// The partition's coordinator cannot read the records at this offset.
     Unloadable(PartitionName, i64),
     /// The transaction that begins at this offset hangs: no coordinator ends it.
@@ -40,6 +42,7 @@ impl From<TroubleEntry> for Trouble {
         let name = entry.name.to_string();
         match kind {
             TroubleEntry::DAMAGED => Trouble::Damaged((name, partition), from..to),
+            TroubleEntry::LOST => Trouble::Lost((name, partition), from..to),
             TroubleEntry::UNLOADABLE => Trouble::Unloadable((name, partition), from),
             TroubleEntry::HANGING => Trouble::Hanging((name, partition), from),
             TroubleEntry::LOADING => Trouble::Loading((name, partition)),

@@ -66,7 +66,7 @@ pub struct DurabilityArgs {
     #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "replication_factor", conflicts_with_all = ["topics", "bootstrap_server", "cluster"])]
     racks: Vec<String>,
     /// Assume this value of min.insync.replicas, unclean.leader.election.enable, kraft's log.flush or
-    /// Kafka's flush.messages; can be given several times [default: the topic's, or 1, false, and no flushing]
+    /// Kafka's flush.messages; can be given several times [default: the topic's, or 1, false, and flushing in kraft but not in Kafka]
     #[arg(long, visible_alias = "config", value_name = "KEY=VALUE", value_parser = config_value)]
     set: Vec<(String, String)>,
     /// The producers' acks, which no cluster knows

@@ -53,7 +53,11 @@ pub(super) fn title(Question { settings, partitions, .. }: &Question) -> String 
     }
     parts.push(format!("min.insync.replicas={}, acks={}", settings.min_isr, acks(settings)));
     parts.extend(settings.unclean.then(|| "unclean.leader.election.enable=true".to_owned()));
-    parts.extend(settings.flush.then(|| flush_setting(settings.rules).to_owned()));
+    match (settings.rules == RuleSet::Kraft, settings.flush) {
+        (true, false) => parts.push("log.flush=page-cache".to_owned()),
+        (false, true) => parts.push(flush_setting(settings.rules).to_owned()),
+        (true, true) | (false, false) => {}
+    }
     if partitions.is_empty() {
         return visible(&parts.join(", "));
     }

@@ -155,7 +155,7 @@ fn storage_settings(arrival: &Arrival) -> io::Result<String> {
         let why = format!("the directory {dir:?} has a comma or a line break");
         return Err(io::Error::new(io::ErrorKind::InvalidInput, why));
     }
-    let flush = if arrival.flushes_before_ack { "log.flush=before-ack\n" } else { "" };
+    let flush = if arrival.flushes_before_ack { "" } else { "log.flush=page-cache\n" };
     Ok(format!(
         "# The node does not read this file: it has the variables of its container.\n\
          node.id={id}\nlog.dirs={dir}\n{flush}process.roles=broker,controller\n\

@@ -4,10 +4,12 @@ use std::io::{self, BufRead, BufReader, Write};
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 
-use kraft_config::{FlushPolicy, NodeConfig};
+use kraft_config::NodeConfig;
+use kraft_config::effective::Effective;
 use kraft_local::cluster::{DISK_RESERVE_BYTES, ProcessId};
 use kraft_model::NodeId;
 use kraft_model::access::Principal;
+use kraft_model::metadata::Image;
 use kraft_model::metadata::{Endpoint, SecurityProtocol};
 use kraft_output::{Context, Failure, notice};
 use kraft_platform::stand_in::{StandIn, is_own_address};
@@ -112,12 +114,16 @@ fn arrival(container: &StandIn, config: &NodeConfig) -> Result<Arrival, Failure>
         node_id,
         cluster_id: formatted.map(|meta| meta.cluster_id).unwrap_or_default(),
         is_broker: config.roles.broker,
-        default_replication_factor: config.default_replication_factor.unsigned_abs().into(),
+        default_replication_factor: config
+            .default_replication_factor
+            .unwrap_or(1)
+            .unsigned_abs()
+            .into(),
         controller_hosts,
         controller_port,
         listeners,
         data_dir: config.metadata_log_dir.clone(),
-        flushes_before_ack: config.flush == FlushPolicy::BeforeAck,
+        flushes_before_ack: Effective { image: &Image::default(), config }.flushes_before_ack(""),
         serves_legacy_clients: config.legacy_clients,
     })
 }

@@ -4,6 +4,7 @@
 use std::path::PathBuf;
 use std::{fs, io};
 
+use kraft_local::stored;
 use kraft_shell::Context;
 use kraft_text::HostPort;
 
@@ -48,7 +49,12 @@ pub(super) fn data_dir(context: &Context) -> io::Result<PathBuf> {
             context.print_error("warning: this broker starts without its records, because its ZooKeeper has lost its data");
         }
         context.container.prepare_write(&place.join(HISTORY))?;
-        fs::write(place.join(HISTORY), &history)?;
+        if context.container.is_in_volume(&place) {
+            stored::write(&place.join(HISTORY), history.as_bytes(), stored::PUBLIC)?;
+            stored::keep_directory(&place)?;
+        } else {
+            fs::write(place.join(HISTORY), &history)?;
+        }
     }
     fs::write(context.private_path(HISTORY), &history)?;
     Ok(place.join(format!("kraft-{history}")))

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use kraft_config::effective::Effective;
 use kraft_config::{FlushPolicy, NodeConfig};
+use kraft_controller::restore::MetadataCopy;
 use kraft_output::Failure;
 use kraft_storage::{StorageError, explain, lose_all_logs, lose_unsynced_records, pretend_reboot};
 
@@ -127,7 +129,14 @@ impl Killed {
         for dir in &config.log_dirs {
             match accident {
                 Accident::PowerFailure if config.flush == FlushPolicy::BeforeAck => {}
-                Accident::PowerFailure => self.lost_bytes += lose_unsynced_records(dir)?,
+                Accident::PowerFailure => {
+                    // A broker without metadata has no logs either.
+                    let copy = MetadataCopy::read(&config.metadata_log_dir);
+                    let image = &copy.map(|copy| copy.image).unwrap_or_default();
+                    let flushed =
+                        |topic: &str| Effective { image, config }.flushes_before_ack(topic);
+                    self.lost_bytes += lose_unsynced_records(dir, flushed)?;
+                }
                 Accident::LostDisk => self.lost_logs += lose_all_logs(dir)?,
             }
         }

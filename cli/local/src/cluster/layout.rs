@@ -14,6 +14,8 @@ use super::files::{CLUSTER, is_supervised};
 use super::place::{NodeFiles, settle};
 use super::ports::controller_base;
 use super::secure;
+use crate::quoting::quoted_path;
+use crate::stored::{self, PUBLIC};
 
 const VERSION: u32 = 1;
 
@@ -75,15 +77,18 @@ impl Cluster {
     /// `None` if there is no cluster in `dir`. If it was moved or copied there, its files are changed to say so.
     pub fn load_if_any(dir: &Path) -> Result<Option<Cluster>, Failure> {
         let path = dir.join(CLUSTER);
-        let text = match std::fs::read_to_string(&path) {
+        let text = match std::fs::read(&path) {
             Ok(text) => text,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             Err(error) => {
                 return Err(error).doing(|| format!("cannot read {}", path.display()));
             }
         };
-        let mut cluster: Cluster = serde_json::from_str(&text).map_err(|error| {
-            Failure::new(format!("cannot read {}", path.display())).because(error)
+        let mut cluster: Cluster = serde_json::from_slice(&text).map_err(|error| {
+            Failure::new(format!("cannot read {}", path.display())).because(error).next(format!(
+                "restore it from a copy, or delete the cluster with its records: kraft down --delete --dir {}",
+                quoted_path(dir)
+            ))
         })?;
         if cluster.version != VERSION {
             return Err(Failure::new(format!("cannot use {}", path.display()))
@@ -102,6 +107,14 @@ impl Cluster {
         Ok(Some(cluster))
     }
 
+    /// Whether `dir` has the nodes of a cluster whose description is damaged. A file of that name may also be somebody else's.
+    pub fn is_unreadable(dir: &Path) -> bool {
+        let is_json = |text: Vec<u8>| serde_json::from_slice::<serde_json::Value>(&text).is_ok();
+        let is_node = |entry: std::fs::DirEntry| entry.path().join("node.properties").exists();
+        std::fs::read(dir.join(CLUSTER)).is_ok_and(|text| !is_json(text))
+            && std::fs::read_dir(dir).is_ok_and(|entries| entries.flatten().any(is_node))
+    }
+
     pub fn load(dir: &Path) -> Result<Cluster, Failure> {
         Cluster::load_if_any(dir)?.ok_or_else(|| {
             Failure::new(format!("there is no cluster in '{}'", dir.display()))
@@ -117,7 +130,13 @@ impl Cluster {
     }
 
     pub fn save(&self, dir: &Path) -> Result<(), Failure> {
-        write_json(&dir.join(CLUSTER), self)
+        let path = dir.join(CLUSTER);
+        let write = || {
+            let is_new = !path.exists();
+            stored::write(&path, (serde_json::to_string_pretty(self)? + "\n").as_bytes(), PUBLIC)?;
+            if is_new { stored::keep_directory(dir) } else { Ok(()) }
+        };
+        write().doing(|| format!("cannot write {}", path.display()))
     }
 
     pub fn node(&self, id: i32) -> Result<&Node, Failure> {
@@ -313,15 +332,4 @@ pub fn remove_abandoned(dir: &Path) -> Result<(), Failure> {
         std::fs::remove_dir_all(dir).doing(|| format!("cannot delete '{}'", dir.display()))?;
     }
     Ok(())
-}
-
-/// Replaces a file as a whole: a reader sees the old one or the new one.
-pub(super) fn write_json<T: Serialize>(path: &Path, value: &T) -> Result<(), Failure> {
-    let failed = || format!("cannot write {}", path.display());
-    let text = serde_json::to_string_pretty(value)
-        .map_err(|error| Failure::new(failed()).because(error))?;
-    let new = path.with_extension(format!("{}.new", std::process::id()));
-    let replaced = std::fs::write(&new, text + "\n").and_then(|()| std::fs::rename(&new, path));
-    // There may be nothing to remove.
-    replaced.inspect_err(|_| drop(std::fs::remove_file(&new))).doing(failed)
 }

@@ -16,9 +16,10 @@ use super::create::lock_directory;
 use super::diagnosis::{Cause, diagnose};
 use super::files::is_supervised;
 use super::layout::{Cluster, Node};
-use super::place::{Replacement, files_of_clients};
+use super::place::{self, files_of_clients};
 use super::ports::{Ports, controller_base};
 use super::readiness::READY_LIMIT;
+use crate::stored::Replacement;
 
 /// The keys of nodes and clients that have the cluster's ports.
 const KEYS: [&str; 4] = [
@@ -161,7 +162,7 @@ fn write_files(dir: &Path, cluster: &Cluster, changes: &PortChanges) -> Result<(
     let of_nodes = cluster.nodes.iter().map(|node| node.config(dir));
     let mut replacements = Vec::new();
     for file in of_nodes.chain(files_of_clients(dir)?) {
-        let replacement = Replacement::write(&file, |text| with_ports(text, changes));
+        let replacement = place::edited(&file, |text| with_ports(text, changes));
         replacements.extend(replacement.doing(|| format!("cannot write {}", file.display()))?);
     }
     cluster.save(dir)?;

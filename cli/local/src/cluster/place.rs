@@ -3,9 +3,9 @@
 //! The configurations of nodes and clients have absolute paths, because other programs read them too. Their `log.dirs`
 //! says where the directory was before, in all releases. Each command first writes the present path into them.
 
-use std::fs::{OpenOptions, metadata, read_dir};
-use std::io::{self, ErrorKind, Write as _};
-use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
+use std::fs::{metadata, read_dir};
+use std::io::{self, ErrorKind};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use kraft_config::{parse_properties, read_properties};
@@ -13,6 +13,7 @@ use kraft_output::{Context, Failure};
 
 use super::files::{STATE, is_cluster, is_supervised};
 use super::secure::{self, escaped};
+use crate::stored::{self, PUBLIC, Replacement};
 
 /// The paths of a node, relative to the cluster's directory.
 pub(super) struct NodeFiles {
@@ -48,8 +49,10 @@ pub(super) fn settle(dir: &Path, nodes: impl Iterator<Item = NodeFiles>) -> Resu
 
 /// Git ignores the whole directory, with its data, keys and passwords. A cluster also works without that.
 pub fn keep_out_of_git(dir: &Path) {
-    let file = OpenOptions::new().write(true).create_new(true).open(dir.join(".gitignore"));
-    let _ = file.and_then(|mut file| file.write_all(b"# Written by kraft.\n*\n"));
+    let file = dir.join(".gitignore");
+    if file.symlink_metadata().is_err() {
+        let _ = stored::write(&file, b"# Written by kraft.\n*\n", PUBLIC);
+    }
 }
 
 fn forget_processes(here: &Path) -> Result<(), Failure> {
@@ -137,48 +140,17 @@ fn rewrite(file: &Path, origin: &Path, here: &Path) -> Result<(), Failure> {
 
 /// Replaces a file as a whole, by one with the same permissions.
 pub(super) fn edit(file: &Path, change: impl FnOnce(&str) -> String) -> io::Result<()> {
-    Replacement::write(file, change)?.map_or(Ok(()), Replacement::commit)
+    edited(file, change)?.map_or(Ok(()), Replacement::commit)
 }
 
-/// The next version of a file, which waits beside it. Dropping it leaves the file as it is.
-pub(super) struct Replacement {
-    file: PathBuf,
-    next: PathBuf,
-}
-
-impl Replacement {
-    /// `None` if nothing changes.
-    pub(super) fn write(
-        file: &Path,
-        change: impl FnOnce(&str) -> String,
-    ) -> io::Result<Option<Replacement>> {
-        let before = read_properties(file)?;
-        let after = change(&before);
-        if after == before {
-            return Ok(None);
-        }
-        let mode = metadata(file)?.permissions().mode();
-        let mut next = file.as_os_str().to_owned();
-        next.push(format!(".{}.new", std::process::id()));
-        let replacement = Replacement { file: file.to_owned(), next: next.into() };
-        let mut options = OpenOptions::new();
-        options.write(true).create(true).truncate(true).mode(mode);
-        let mut opened = options.open(&replacement.next)?;
-        opened.write_all(after.as_bytes())?;
-        opened.sync_all()?;
-        Ok(Some(replacement))
-    }
-
-    pub(super) fn commit(self) -> io::Result<()> {
-        std::fs::rename(&self.next, &self.file)
-    }
-}
-
-impl Drop for Replacement {
-    fn drop(&mut self) {
-        // After a commit there is none.
-        let _ = std::fs::remove_file(&self.next);
-    }
+/// The next version of a file. `None` if nothing changes.
+pub(super) fn edited(
+    file: &Path,
+    change: impl FnOnce(&str) -> String,
+) -> io::Result<Option<Replacement>> {
+    let before = read_properties(file)?;
+    let (after, mode) = (change(&before), metadata(file)?.permissions().mode());
+    (after != before).then(|| Replacement::write(file, after.as_bytes(), mode)).transpose()
 }
 
 /// Replaces `old` where a value or an item of a list begins with it.

@@ -8,14 +8,16 @@
 //! admin.properties, admin.conf, app.properties, app.conf: users with passwords (`logins.rs`)
 //! ```
 
-use std::fs::{DirBuilder, OpenOptions};
-use std::io::Write as _;
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::fs::DirBuilder;
+use std::io::ErrorKind;
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use kraft_admin::access::Access;
 use kraft_output::{Context, Failure};
 use kraft_tls::issue::{Authority, Issued};
+
+use crate::stored::{self, PRIVATE};
 
 const DIR: &str = "secure";
 /// The name in the certificate of the authority for clients.
@@ -177,10 +179,11 @@ pub(super) fn escaped(properties: &str) -> String {
     properties.replace('\\', "\\\\")
 }
 
-/// Only this user may read the file.
+/// Writes a new file that only this user may read.
 pub(super) fn save(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
-    let mut options = OpenOptions::new();
-    let file = options.write(true).create_new(true).mode(0o600).open(path);
-    let written = file.and_then(|mut file| file.write_all(bytes));
+    let written = match path.symlink_metadata() {
+        Ok(_) => Err(ErrorKind::AlreadyExists.into()),
+        Err(_) => stored::write(path, bytes, PRIVATE),
+    };
     written.doing(|| format!("cannot write {}", path.display()))
 }

@@ -8,7 +8,7 @@ use kraft_output::{Context, Failure};
 use serde::{Deserialize, Serialize};
 
 use super::files::STATE;
-use super::layout::{Cluster, Node, write_json};
+use super::layout::{Cluster, Node};
 use super::process::ProcessId;
 
 const ORDER: &str = "order";
@@ -94,8 +94,17 @@ impl SupervisorState {
         }
     }
 
+    /// A reader sees the old file or the new one. It is not synced, because no process outlives a power failure.
     pub fn save(&self, dir: &Path) -> Result<(), Failure> {
-        write_json(&dir.join(STATE), self)
+        let path = dir.join(STATE);
+        let new = path.with_extension(format!("{}.new", std::process::id()));
+        let replace = || {
+            std::fs::write(&new, serde_json::to_string_pretty(self)? + "\n")?;
+            std::fs::rename(&new, &path)
+        };
+        // There may be nothing to remove.
+        let replaced = replace().inspect_err(|_| drop(std::fs::remove_file(&new)));
+        replaced.doing(|| format!("cannot write {}", path.display()))
     }
 
     /// The same with at most one line of each log, for a full disk.

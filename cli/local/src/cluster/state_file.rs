@@ -109,6 +109,10 @@ fn look(dir: &Path, need: Need) -> Result<Look, Failure> {
     };
     let state = match read(&path).doing(failed)? {
         None => SupervisorState::default(),
+        // A power failure has ended all processes, and has left the file without its content.
+        Some(Text { bytes, is_outdated: false }) if bytes.iter().all(|byte| *byte == 0) => {
+            SupervisorState::default()
+        }
         Some(Text { bytes, is_outdated }) => match serde_json::from_slice(&bytes) {
             Ok(state) if !is_outdated || need == Need::Supervisor => state,
             Err(error) if !is_outdated => return Err(Failure::new(failed()).because(error)),

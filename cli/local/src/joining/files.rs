@@ -1,17 +1,19 @@
 //! The files that `peer.tls.*` names. An authority is never replaced.
 
-use std::fs::{DirBuilder, OpenOptions};
-use std::io::{self, Write as _};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::fs::DirBuilder;
+use std::io;
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use kraft_config::{NodeConfig, PeerTls};
 use kraft_output::Failure;
-use kraft_storage::{read_if_there, sync_parent};
+use kraft_storage::read_if_there;
 use kraft_tls::{Key, Secret};
 
-/// The modes of files.
-pub(super) const PRIVATE: u32 = 0o600;
+use crate::stored;
+pub(super) use crate::stored::PRIVATE;
+
+/// The mode of a certificate.
 pub(super) const PUBLIC: u32 = 0o644;
 
 pub(super) fn of(config: &NodeConfig) -> Result<&PeerTls, Failure> {
@@ -65,15 +67,8 @@ pub(super) fn write(path: &Path, content: &[u8], mode: u32) -> Result<(), Failur
     let write = || {
         let dir = path.parent().unwrap_or(Path::new(""));
         DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
-        let beside = with_suffix(path, ".tmp");
-        // A file of an interrupted command may have another mode. Usually there is none.
-        let _ = std::fs::remove_file(&beside);
-        let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(&beside)?;
-        file.write_all(content)?;
-        file.sync_all()?;
-        std::fs::rename(&beside, path)?;
-        sync_parent(path)?;
-        sync_parent(dir)
+        stored::write(path, content, mode)?;
+        stored::keep_directory(&dir.join("."))
     };
     write().map_err(|error| failed("write", path, &error))
 }

@@ -4,17 +4,18 @@
 //! name only its addresses: `staging=kafka-1.example:9092,kafka-2.example:9092`.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::Write;
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::Once;
-use std::{env, fs, process};
+use std::{env, fs};
 
 use kraft_admin::access::keys::{Properties, REGISTRY_KEY, SERVERS_KEY, merged};
 use kraft_admin::access::{properties, resolved_value};
 use kraft_admin::protection::{self, Level};
 use kraft_model::collect::CollectByInsert;
 use kraft_output::{Context, Failure, notice, visible};
+
+use crate::stored::{self, PRIVATE};
 use kraft_text::HostPort;
 
 use crate::quoting::quoted;
@@ -105,20 +106,17 @@ pub fn path_of(name: &str) -> Result<PathBuf, Failure> {
 
 /// Replaces the file at once. Only its owner can read it.
 pub fn save(file: &Path, properties: &[(String, String)]) -> Result<(), Failure> {
-    let draft = file.with_extension(process::id().to_string());
-    let write = || {
-        fs::DirBuilder::new().recursive(true).mode(0o700).create(file.with_file_name(""))?;
-        let mut out = fs::File::options().write(true).create_new(true).mode(0o600).open(&draft)?;
-        for (key, value) in properties {
-            let space = if value.starts_with(' ') { r"\" } else { "" };
-            writeln!(out, "{}={space}{}", escaped(key, r"\ =:#!"), escaped(value, r"\"))?;
-        }
-        out.sync_all()?;
-        fs::rename(&draft, file)
+    let line = |(key, value): &(String, String)| {
+        let space = if value.starts_with(' ') { r"\" } else { "" };
+        format!("{}={space}{}\n", escaped(key, r"\ =:#!"), escaped(value, r"\"))
     };
-    write()
-        .inspect_err(|_| drop(fs::remove_file(&draft)))
-        .doing(|| format!("cannot write {}", file.display()))
+    let (dir, text) = (file.with_file_name(""), String::from_iter(properties.iter().map(line)));
+    let write = || {
+        fs::DirBuilder::new().recursive(true).mode(0o700).create(&dir)?;
+        stored::write(file, text.as_bytes(), PRIVATE)?;
+        stored::keep_directory(&dir)
+    };
+    write().doing(|| format!("cannot write {}", file.display()))
 }
 
 fn escaped(text: &str, special: &str) -> String {

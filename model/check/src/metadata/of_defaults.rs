@@ -65,7 +65,8 @@ pub(super) fn update(updates: &[(&str, i16, bool)]) -> Request {
 pub(super) fn with_other_defaults() -> State {
     let defaults = ControllerDefaults {
         num_partitions: 2,
-        default_replication_factor: 2,
+        default_replication_factor: Some(2),
+        raises_min_isr: false,
         min_insync_replicas: 3,
         unclean_leader_election: true,
         auto_leader_rebalance: false,

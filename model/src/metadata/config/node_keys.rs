@@ -132,7 +132,7 @@ pub const NODE_KEYS: &[NodeKey] = &[
     key("auto.create.topics.enable", Kind::Bool, "true", "Whether a client's metadata request creates a missing topic, if the cluster has fewer than 10,000 topics."),
     key("delete.topic.enable", Kind::Bool, "true", "Whether topics can be deleted."),
     key("num.partitions", Kind::Int(1, INT), "1", "The number of partitions of a new topic if the request contains none."),
-    key("default.replication.factor", Kind::Int(1, SHORT), "1", "The replication factor of a new topic if the request contains none."),
+    key("default.replication.factor", Kind::Int(1, SHORT), "1", "The replication factor of a new topic if the request contains none. If the key is not set, a topic gets 3 replicas, or one on each broker if there are fewer."),
     key("log.retention.check.interval.ms", Kind::Long(1, ANY), "300000", "The time between two checks for segments that can be deleted."),
     key("replica.high.watermark.checkpoint.interval.ms", Kind::Long(1, ANY), "5000", "The time between two checkpoints of the high watermarks."),
     key("log.scrub.bytes.per.second", Kind::Long(0, ANY), "4194304", "The most bytes a second that the background scan for damaged records reads. 0: no scan; reads still check what they return."),
@@ -208,7 +208,8 @@ pub const NODE_KEYS: &[NodeKey] = &[
     stored("num.io.threads", Kind::Int(0, 1024), "0", "The number of threads for partitions and clients. 0: one for each core. (Kafka's default is 8.)"),
 
     // Only in kraft.
-    key("log.flush", Kind::OneOf(FLUSHES), "page-cache", "When records count as replicated: in the page cache of each in-sync replica, or only on its disk."),
+    key("log.flush", Kind::OneOf(FLUSHES), "before-ack", "When a replica acknowledges records. before-ack: when they are on its disk. page-cache: at once, so that a power failure of all replicas loses them."),
+    key("log.journal.bytes", Kind::Long(131_072, 1 << 32), "268435456", "The most that the write-ahead journal of a log directory takes. A smaller one makes logs sync their segments more often."),
     unset("log.min.free.bytes", Kind::Long(0, ANY), "The free space of a log directory below which the broker refuses producers. If it is unset: 5% of the disk, but at least 16 MiB (a quarter of a disk below 64 MiB) and at most 1 GiB."),
     live("auto.balance.enable", Kind::Bool, "false", "Whether the controller moves replicas by itself: off dead brokers and full disks, and to new brokers."),
     live("auto.balance.delay.ms", Kind::Long(0, ANY), "900000", "How long this balancer waits for a broker that is down, and after an operator's reassignment."),

@@ -46,7 +46,6 @@ const COMPRESSIONS: &[&str] = &["uncompressed", "zstd", "lz4", "snappy", "gzip",
 const TIMESTAMP_TYPES: &[&str] = &["CreateTime", "LogAppendTime"];
 const POLICIES: &[&str] = &["compact", "delete"];
 
-const FLUSHES: &str = "log.flush determines whether acknowledgements wait for the disk";
 const ONE_FORMAT: &str = "records are always stored and sent in the format of Kafka 0.11 and later";
 const NO_TIERS: &str = "there is no tiered storage";
 
@@ -112,8 +111,10 @@ pub const TOPIC_KEYS: &[TopicKey] = &[
         "How long compaction keeps a record without a value, which deletes its key, after it has first met it."),
     unused("file.delete.delay.ms", Kind::Long(0, ANY), "60000", &[from("log.segment.delete.delay.ms")],
         "the files of a deleted segment are removed within seconds"),
-    unused("flush.messages", Kind::Long(1, ANY), "9223372036854775807", &[from("log.flush.interval.messages")], FLUSHES),
-    unused("flush.ms", Kind::Long(0, ANY), "9223372036854775807", &[unset("log.flush.interval.ms", 1, Kind::Long(0, ANY))], FLUSHES),
+    key("flush.messages", Kind::Long(1, ANY), "9223372036854775807", &[from("log.flush.interval.messages")],
+        "With any lower value, records are synced before they are acknowledged, also with log.flush=page-cache."),
+    key("flush.ms", Kind::Long(0, ANY), "9223372036854775807", &[unset("log.flush.interval.ms", 1, Kind::Long(0, ANY))],
+        "With any lower value, records are synced before they are acknowledged, also with log.flush=page-cache."),
     key("follower.replication.throttled.replicas", Kind::Throttles, "", &[],
         "The replicas whose brokers limit how fast they fetch, until they are in the ISR: partition:broker, comma-separated, or *."),
     key("index.interval.bytes", Kind::Int(0, INT), "4096", &[from("log.index.interval.bytes")],
@@ -137,7 +138,7 @@ pub const TOPIC_KEYS: &[TopicKey] = &[
     key("min.compaction.lag.ms", Kind::Long(0, ANY), "0", &[from("log.cleaner.min.compaction.lag.ms")],
         "The age that a record must have before compaction can remove it."),
     key(MIN_INSYNC_REPLICAS, Kind::Int(1, INT), "1", &[from(MIN_INSYNC_REPLICAS)],
-        "The smallest ISR with which the leader accepts records with acks=all."),
+        "The smallest ISR with which the leader accepts records with acks=all. If neither the cluster nor the controllers' files set it, a new topic with 3 replicas or more gets 2."),
     unused("preallocate", Kind::Bool, "false", &[from("log.preallocate")], "files grow as they are written"),
     unused("remote.log.copy.disable", Kind::Bool, "false", &[], NO_TIERS),
     unused("remote.log.delete.on.disable", Kind::Bool, "false", &[], NO_TIERS),

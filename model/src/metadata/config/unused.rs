@@ -64,7 +64,7 @@ pub(super) const UNUSED: &[Unused] = &[
         "metadata.max.idle.interval.ms", "metadata.max.retention.",
     ] },
     Unused { why: "a log directory is in use until it fails, and then offline at once", names: &["cordoned.log.dirs", "log.dir.failure.timeout.ms"] },
-    Unused { why: "log.flush determines whether acknowledgements wait for the disk", names: &["log.flush.scheduler.interval.ms"] },
+    Unused { why: "a log with a flush interval is synced before each acknowledgement", names: &["log.flush.scheduler.interval.ms"] },
     Unused { why: "all addresses have the same limit", names: &["max.connections.per.ip.overrides"] },
     Unused { why: "kraft chooses its threads, buffers and delays itself", names: &[
         "background.threads", "controller.performance.", "controller.quorum.append.linger.ms",

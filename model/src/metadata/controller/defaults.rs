@@ -7,13 +7,19 @@ use crate::metadata::{
     ConfigRecord, METADATA_VERSION, METADATA_VERSION_FEATURE, Record, ResourceKind,
 };
 
+/// Two of three: an acknowledged record outlives any one broker, and writes go on without it.
+pub(super) const SAFE_REPLICAS: usize = 3;
+pub(super) const SAFE_MIN_ISR: i32 = 2;
+
 /// The part of the node's configuration that the controller uses.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct ControllerDefaults {
     /// `num.partitions`
     pub num_partitions: i32,
-    /// `default.replication.factor`
-    pub default_replication_factor: i16,
+    /// `default.replication.factor`. Without it a topic gets [`SAFE_REPLICAS`], or one replica on each broker if there are fewer.
+    pub default_replication_factor: Option<i16>,
+    /// Whether a new topic with [`SAFE_REPLICAS`] gets [`SAFE_MIN_ISR`], unless somebody has chosen a minimum for it or for the cluster.
+    pub raises_min_isr: bool,
     /// `min.insync.replicas`. A new cluster has it in its metadata as the default, so that
     /// controllers and brokers use the same value (KAFKA-16540).
     pub min_insync_replicas: i32,
@@ -32,7 +38,8 @@ impl Default for ControllerDefaults {
     fn default() -> ControllerDefaults {
         ControllerDefaults {
             num_partitions: 1,
-            default_replication_factor: 1,
+            default_replication_factor: Some(1),
+            raises_min_isr: false,
             min_insync_replicas: 1,
             unclean_leader_election: false,
             auto_leader_rebalance: true,

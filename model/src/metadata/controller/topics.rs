@@ -10,6 +10,7 @@ use crate::limits::{
 };
 use crate::metadata::METADATA_TOPIC;
 use crate::metadata::config;
+use crate::metadata::config::MIN_INSYNC_REPLICAS;
 use crate::metadata::image::metric_name;
 use crate::metadata::partition::Brokers;
 use crate::metadata::{
@@ -18,6 +19,7 @@ use crate::metadata::{
 };
 use crate::{Bug, ErrorCode, NodeId, Rules, TopicId, TopicPartition};
 
+use super::defaults::{SAFE_MIN_ISR, SAFE_REPLICAS};
 use super::mirrors;
 use super::placement::Placer;
 use super::scope::{ControllerResult, DecisionContext};
@@ -98,7 +100,7 @@ impl<R: Rules> DecisionContext<R> {
         topic: &NewTopic,
         placer: &mut Placer,
     ) -> Result<(Vec<Record>, TopicCreated), Refusal> {
-        let configs = checked_configs(image, topic, self.defaults.legacy_clients)?;
+        let mut configs = checked_configs(image, topic, self.defaults.legacy_clients)?;
         let replicas = if topic.assignments.is_empty() {
             let partitions = topic.partitions.filter(|&it| it != -1);
             let factor = topic.replication_factor.filter(|&it| it != -1);
@@ -107,10 +109,18 @@ impl<R: Rules> DecisionContext<R> {
             if factor.is_none_or(|factor| factor > 0) {
                 check_count(partitions)?;
             }
-            placer.place(partitions, factor.unwrap_or(self.defaults.default_replication_factor))?
+            let factor = factor.or(self.defaults.default_replication_factor);
+            let possible = image.brokers.len().clamp(1, SAFE_REPLICAS) as i16;
+            placer.place(partitions, factor.unwrap_or(possible))?
         } else {
             check_manual(image, topic)?
         };
+        let has_spare = replicas.iter().all(|nodes| nodes.len() >= SAFE_REPLICAS);
+        let is_chosen = configs.iter().any(|(name, _)| name == MIN_INSYNC_REPLICAS)
+            || image.has_chosen_min_isr();
+        if self.defaults.raises_min_isr && has_spare && !is_chosen {
+            configs.push((MIN_INSYNC_REPLICAS.to_owned(), SAFE_MIN_ISR.to_string()));
+        }
         let mut records = vec![Record::Topic { id, name: topic.name.clone() }];
         records.extend(configs.iter().map(|(name, value)| {
             Record::Config(ConfigRecord {

@@ -420,3 +420,31 @@ fn replacing_a_configuration_keeps_only_the_clusters_min_insync_replicas() {
     let left: Vec<_> = left.iter().map(|(name, value)| (&name[..], &value[..])).collect();
     assert_eq!(left, [("min.insync.replicas", "2"), ("num.io.threads", "3")]);
 }
+
+#[test]
+fn without_settings_a_topic_gets_up_to_three_replicas_and_a_matching_minimum() {
+    let defaults = ControllerDefaults {
+        default_replication_factor: None,
+        raises_min_isr: true,
+        ..Default::default()
+    };
+    let min_isr = |cluster: &Cluster, name| {
+        cluster.image().config(ResourceKind::Topic, name, "min.insync.replicas").map(str::to_owned)
+    };
+    for (count, replicas, minimum) in
+        [(1, 1, None), (2, 2, None), (3, 3, Some("2")), (4, 3, Some("2"))]
+    {
+        let mut cluster = Cluster::with_defaults(defaults);
+        (1..=count).for_each(|id| cluster.start(id));
+        assert_eq!(
+            cluster.create_topic(new_topic("orders")).expect("it is created"),
+            (1, replicas)
+        );
+        assert_eq!(min_isr(&cluster, "orders").as_deref(), minimum);
+    }
+    let mut chosen =
+        Cluster::with_defaults(ControllerDefaults { min_insync_replicas: 3, ..defaults });
+    (1..=3).for_each(|id| chosen.start(id));
+    chosen.create_topic(new_topic("orders")).expect("it is created");
+    assert_eq!(min_isr(&chosen, "orders"), None, "that of the cluster counts");
+}

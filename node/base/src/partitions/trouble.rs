@@ -6,6 +6,8 @@ use kraft_model::{NodeId, Offset, TopicPartition};
 pub enum Trouble {
     /// D9: this replica has a hole. `to` is exclusive.
     Damaged { id: TopicPartition, from: Offset, to: Offset },
+    /// A power failure has taken these committed records from all replicas that could be elected. `to` is exclusive.
+    Lost { id: TopicPartition, from: Offset, to: Offset },
     /// The partition's coordinator cannot read the records at this offset.
     Unloadable(TopicPartition, Offset),
     /// The transaction that begins at this offset hangs: no coordinator ends it.

@@ -1,5 +1,6 @@
 //! The consequences of a disk's failures for the records on it.
 
+use super::command::FlushedLog;
 use super::dependencies::DiskFailure;
 
 /// Where the records of some logs are after their last flush, from best to worst (L6).
@@ -20,6 +21,10 @@ impl Durability {
 
     pub(super) fn of<T>(result: &Result<T, DiskFailure>) -> Durability {
         result.as_ref().err().map_or(Durability::OnDisk, Durability::after)
+    }
+
+    pub(super) fn of_group<T>(group: &[FlushedLog<T>]) -> Durability {
+        group.iter().map(|log| Durability::of(&log.result)).max().unwrap_or_default()
     }
 
     /// A later success does not repair an earlier failure, because a disk reports a loss only once.

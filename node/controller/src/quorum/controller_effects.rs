@@ -31,6 +31,7 @@ pub(super) fn defaults(config: &NodeConfig) -> ControllerDefaults {
         legacy_clients: config.legacy_clients,
         num_partitions: config.num_partitions,
         default_replication_factor: config.default_replication_factor,
+        raises_min_isr: config.raises_min_isr,
         min_insync_replicas: topic(MIN_INSYNC_REPLICAS).parse().unwrap_or(1),
         unclean_leader_election: parse_bool(topic(UNCLEAN_LEADER_ELECTION)).unwrap_or_default(),
     }
@@ -161,7 +162,8 @@ mod tests {
         let config = NodeConfig::on_loopback(NodeId(1), home.path(), &settings);
         let expected = ControllerDefaults {
             num_partitions: 7,
-            default_replication_factor: 3,
+            default_replication_factor: Some(3),
+            raises_min_isr: false,
             min_insync_replicas: 2,
             unclean_leader_election: true,
             auto_leader_rebalance: false,
@@ -172,7 +174,11 @@ mod tests {
         let config = NodeConfig::on_loopback(NodeId(1), home.path(), &[]);
         assert_eq!(
             defaults(&config.expect("a valid configuration")),
-            ControllerDefaults::default()
+            ControllerDefaults {
+                default_replication_factor: None,
+                raises_min_isr: true,
+                ..Default::default()
+            }
         );
     }
 }

@@ -278,6 +278,8 @@ impl QuorumActor {
                 Work::Controller(event) => self.step_controller(event, context),
             }
         }
+        // A fetched snapshot is on disk without a flush, but the log continues at it only after it was loaded.
+        self.publish_flushed();
         self.start_writes(context);
         if let Some(damage) = self.log.take_failed_read() {
             self.found_damage(&damage, context);

@@ -1,4 +1,6 @@
-//! With `log.flush=before-ack` the logs of a shard take turns on the disk, so that busy ones starve no other.
+//! A commit of the journal serves all logs of a shard that wait, so that busy ones starve no other.
+//!
+//! Syncs of segments run beside each other and end in any order. A test of their queue shows that each log has its turn there.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +11,7 @@ use kraft_records::Records;
 use super::verdict::{Verdict, ensure};
 
 const FAIR: &str = "a log with new records gets its turn on the disk";
-/// Another log may be in the running group, and before this one in the queue. One more is tolerated.
+/// Another log may be in the running commit, and before this one in the next. One more is tolerated.
 const MOST_TURNS: u32 = 3;
 
 type ReplicaId = (NodeId, TopicPartition);
@@ -21,6 +23,8 @@ pub(super) struct Turns {
     /// The end of the log before the present step.
     end: Offset,
     waiting: BTreeMap<ReplicaId, Waiting>,
+    /// How far each log was last reported as flushed.
+    flushed: BTreeMap<ReplicaId, Offset>,
 }
 
 struct Waiting {
@@ -33,14 +37,16 @@ impl Turns {
     pub(super) fn before_step(
         &mut self,
         place: ReplicaId,
-        end: Offset,
+        (end, recovery_point): (Offset, Offset),
         event: &Event<Records>,
     ) -> Verdict {
         self.end = end;
         if matches!(event, Event::Flushed(_) | Event::ReplicaRemoved) {
             self.waiting.remove(&place);
         }
-        if !matches!(event, Event::Flushed(_)) {
+        let &Event::Flushed(to) = event else { return Ok(()) };
+        let is_commit = self.flushed.insert(place, to) != Some(to) && to > recovery_point;
+        if !is_commit {
             return Ok(());
         }
         let shard = (place.0, self.shard);
@@ -54,8 +60,10 @@ impl Turns {
         Ok(())
     }
 
-    pub(super) fn after_step(&mut self, place: ReplicaId, end: Offset) {
-        if end > self.end {
+    pub(super) fn after_step(&mut self, place: ReplicaId, end: Offset, is_in_journal: bool) {
+        if !is_in_journal {
+            self.waiting.remove(&place);
+        } else if end > self.end {
             let waiting = || Waiting { shard: (place.0, self.shard), others: BTreeMap::new() };
             self.waiting.entry(place).or_insert_with(waiting);
         }
@@ -75,10 +83,12 @@ mod tests {
         let place =
             |node, partition| (NodeId(node), TopicPartition { partition, ..Default::default() });
         let is_fair = |(node, shard, flushes)| {
-            let (mut turns, flushed) = (Turns::default(), Event::Flushed(Offset(1)));
-            turns.after_step(place(1, 0), Offset(1));
+            let mut turns = Turns::default();
+            turns.after_step(place(1, 0), Offset(1), true);
             turns.shard = shard;
-            (0..flushes).all(|_| turns.before_step(place(node, 1), Offset(1), &flushed).is_ok())
+            (1..=flushes).map(Offset).all(|to| {
+                turns.before_step(place(node, 1), (to, Offset::ZERO), &Event::Flushed(to)).is_ok()
+            })
         };
         let cases = [(1, 0, 3), (1, 0, 4), (1, 1, 4), (2, 0, 4)];
         assert_eq!(cases.map(is_fair), [true, false, true, true]);

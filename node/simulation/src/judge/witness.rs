@@ -95,7 +95,9 @@ impl Witness for Judge {
         if matches!(event, replica::Event::View(_)) {
             self.state.borrow_mut().metadata.created.insert(place);
         }
-        self.judge(|state| state.turns.before_step(place, log.end(), event));
+        self.judge(|state| {
+            state.turns.before_step(place, (log.end(), log.recovery_point()), event)
+        });
         self.judge(|state| match state.replicas.handles(place, replica, log, event) {
             Some(accepted) => state.metadata.accepted(&accepted),
             None => Ok(()),
@@ -113,7 +115,7 @@ impl Witness for Judge {
             state.replicas.judge(&state.metadata, place, replica, log)?;
             state.moments.extend(state.replicas.proposes(place, replica, log)?);
             if self.flushes && !state.metadata.with_failed_directory.contains(&place.0) {
-                state.turns.after_step(place, log.end());
+                state.turns.after_step(place, log.end(), log.is_in_journal());
             }
             state.durable.note(&state.metadata, place, replica, log);
             rollback::judge(state, place, replica, log)?;

@@ -11,7 +11,7 @@ use kraft_storage::{METADATA_LOG, Snapshots};
 use crate::Failure;
 use crate::answers;
 use crate::explore::{Crash, Judged};
-use crate::process::{HOME, Process, content, first_start, run_background};
+use crate::process::{CONFIG, HOME, Process, content, first_start, run_background};
 use crate::promise::LogPromise;
 
 /// All that is promised at a moment.
@@ -49,12 +49,12 @@ impl Judged for Promises {
         process.register(epoch)?;
         run_background();
         let new = TopicPartition { topic: TopicId(2 << 70), partition: 1 };
-        process.create("t", new)?;
+        process.create(new, CONFIG)?;
         // The metadata still has the latest topic of this name.
         for (id, log) in self.logs.iter().rev() {
             let is_taken = process.logs.keys().any(|found| found.partition == id.partition);
             if !is_taken && !log.is_deleted {
-                process.create("t", *id)?;
+                process.create(*id, CONFIG)?;
             }
         }
         let mut later = Promises { is_formatted: true, epoch: Some(epoch), ..Promises::default() };

@@ -106,7 +106,7 @@ fn lowered_starts<P: Judged>(left: &State, promises: &P) -> Option<[PartitionOff
 }
 
 /// Stops the next process after each of its changes, and returns how often.
-fn crash_again<P: Judged>(
+pub fn crash_again<P: Judged>(
     after: &str,
     left: State,
     promises: &P,

@@ -9,6 +9,7 @@ mod broker;
 mod explore;
 mod faults;
 mod history;
+mod journal;
 mod process;
 mod promise;
 mod recreated;
@@ -45,11 +46,17 @@ fn no_crash_breaks_a_promise() {
 #[test]
 fn no_crash_during_random_operations_breaks_a_promise() {
     // 89 truncates a log below its compacted part.
-    for seed in (0..samples() * 2).chain([89]) {
+    let with_journal = (0..=samples()).map(|seed| (seed, true));
+    for (seed, has_journal) in
+        (0..samples() * 2).chain([89]).map(|seed| (seed, false)).chain(with_journal)
+    {
         let mut witness = Witness::running(Missing::Nothing);
+        if has_journal {
+            witness.use_journal();
+        }
         stories::anything(&mut witness, seed);
         let explored = explore(&witness.history, 2);
-        explored.unwrap_or_else(|problem| panic!("seed {seed}: {problem}"));
+        explored.unwrap_or_else(|problem| panic!("seed {seed}, journal: {has_journal}: {problem}"));
     }
 }
 
@@ -70,6 +77,8 @@ fn each_missing_safeguard_breaks_a_promise() {
 const NEEDLESS: &[&str] = &[
     // After an orderly stop, indexes are not checked: without this one, reads would stay slow.
     "cleaner/output.rs: Ok(index) => index.sync_all()?,, the file",
+    // Without this one, damage to the last frames of the earlier file would go unnoticed: see `journal`.
+    "journal/file.rs: self.file.sync_all().map_err(|source| self.unflushed(source)), the file",
 ];
 
 #[test]

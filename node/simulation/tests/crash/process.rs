@@ -33,6 +33,11 @@ pub const CONFIG: LogConfig = LogConfig {
     flushes_before_ack: false,
 };
 
+/// The files of the journal take turns after 1 KiB.
+const JOURNAL_BYTES: u64 = 64 * 1024;
+/// It takes no batch with a value of this size.
+pub const LARGE: usize = 4200;
+
 /// Files are opened again and again.
 const OPEN_FILES: usize = 1;
 
@@ -77,10 +82,14 @@ impl Process {
 
     pub fn start_with(config: LogConfig) -> Result<Process, Failure> {
         LATER.take();
-        let identity = Identity::open(&NodeConfig::on_loopback(NodeId(1), Path::new(HOME), &[])?)?;
+        // A story says what it flushes.
+        let node =
+            NodeConfig::on_loopback(NodeId(1), Path::new(HOME), &[("log.flush", "page-cache")])?;
+        let identity = Identity::open(&node)?;
         identity.data().iter().try_for_each(LogDirectory::begin)?;
         let directories = identity.data().iter().map(DirectoryState::from).collect();
-        let manager = LogManager::new(directories, OPEN_FILES, later)?;
+        let manager =
+            LogManager::new(directories, OPEN_FILES, later)?.with_journal_bytes(JOURNAL_BYTES);
         let opened = manager.open_all(config, 1)?;
         let logs = opened.logs.into_iter().collect();
         let (is_damaged, has_damage) = (opened.is_damaged, opened.has_damage);
@@ -98,8 +107,8 @@ impl Process {
         Some(self.identity.previous_epoch()).filter(|epoch| *epoch != BrokerEpoch::NONE)
     }
 
-    pub fn create(&mut self, topic: &str, id: TopicPartition) -> Result<(), Failure> {
-        let log = self.manager.create(&topic.into(), id, Offset::ZERO, CONFIG)?;
+    pub fn create(&mut self, id: TopicPartition, config: LogConfig) -> Result<(), Failure> {
+        let log = self.manager.create(&"t".into(), id, Offset::ZERO, config)?;
         let found = log.ok_or("a later topic has this name")?;
         self.logs.insert(id, found);
         Ok(())
@@ -108,7 +117,6 @@ impl Process {
     /// Flushes a log, and writes the checkpoints.
     pub fn save(&mut self, id: TopicPartition) -> Result<(), Failure> {
         let found = self.logs.get_mut(&id).ok_or("there is no such log")?;
-        kraft_storage::sync_names(&[found.log.dir()])?;
         let flushed = found.log.flush_job().run()?;
         found.log.flushed_up_to(flushed);
         self.checkpoint()
@@ -128,6 +136,7 @@ impl Process {
             found.log.flushed_up_to(flushed);
         }
         self.checkpoint()?;
+        self.manager.close_journals()?;
         Ok(self.identity.close(epoch)?)
     }
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use kraft_model::{Offset, TopicId};
 use kraft_simulation::disk::{Disk, State};
-use kraft_storage::{LogConfig, OpenFiles, OpenState, PartitionLog, read_topic, sync_names};
+use kraft_storage::{LogConfig, OpenFiles, OpenState, PartitionLog, read_topic, sync_parent};
 
 #[test]
 fn a_new_log_never_lacks_the_records_of_its_predecessor() {
@@ -12,7 +12,7 @@ fn a_new_log_never_lacks_the_records_of_its_predecessor() {
     let disk = Disk::insert(State::new());
     PartitionLog::create(dir, topic, config, OpenFiles::new(8), true, || Ok(())).unwrap();
     // The directory has its name now, but any of its files may still be lost.
-    sync_names(&[dir.to_owned()]).unwrap();
+    sync_parent(dir).unwrap();
     let (state, mut opened) = (disk.state(), 0);
     for lost in 0..20 {
         let mut lost: usize = lost;

@@ -1,4 +1,4 @@
-//! Crashes with resume points and the journal of checkpoints.
+//! Crashes with resume points and the change log of checkpoints.
 
 use std::path::Path;
 
@@ -11,7 +11,7 @@ use kraft_storage::{fs, read_high_watermarks};
 use crate::Failure;
 use crate::explore::{Crash, Judged, explore, samples};
 use crate::history::History;
-use crate::process::{HOME, Process, first_start};
+use crate::process::{CONFIG, HOME, Process, first_start};
 use crate::witness::{T, Witness};
 
 #[test]
@@ -57,12 +57,13 @@ impl Judged for Checkpointed {
 }
 
 #[test]
-fn no_crash_loses_a_checkpoint_in_the_journal() {
+fn no_crash_loses_a_checkpoint_in_the_change_log() {
     let disk = Disk::insert(State::new());
     first_start().unwrap();
     let mut process = Process::start().unwrap();
     process.register(BrokerEpoch(5)).unwrap();
-    (0..256).for_each(|partition| process.create("t", TopicPartition { partition, ..T }).unwrap());
+    (0..256)
+        .for_each(|partition| process.create(TopicPartition { partition, ..T }, CONFIG).unwrap());
     process.save(T).unwrap();
     drop(process);
     let mut history = History::new(disk.state(), Checkpointed(Offset::ZERO), Missing::Nothing);

@@ -3,6 +3,7 @@
 use kraft_model::{BrokerEpoch, TopicId, TopicPartition};
 
 use crate::explore::{Random, explore};
+use crate::journal;
 use crate::voter::Voter;
 use crate::witness::{T, Witness};
 use kraft_simulation::disk::Missing;
@@ -29,6 +30,13 @@ pub const STORIES: &[(&str, Story)] = &[
     ("orderly stops", Story::Broker(stop)),
     ("searches", Story::Broker(search)),
     ("flushes of a log that changes", Story::Broker(flush)),
+    ("the journal", Story::Broker(journal::turns)),
+    ("a journal that is held up", Story::Broker(journal::held_up)),
+    ("truncations and the journal", Story::Broker(journal::truncations)),
+    ("retention and the journal", Story::Broker(|witness| journaled(witness, retention))),
+    ("a restarted log and the journal", Story::Broker(|witness| journaled(witness, restart_log))),
+    ("deleted logs and the journal", Story::Broker(journal::deletions)),
+    ("stops and the journal", Story::Broker(journal::stops)),
     ("votes", Story::Voter(vote)),
     ("metadata", Story::Voter(metadata)),
     ("snapshots", Story::Voter(snapshot)),
@@ -68,6 +76,11 @@ impl Story {
 enum Run {
     Broker(Box<Witness>),
     Voter(Box<Voter>),
+}
+
+fn journaled(witness: &mut Witness, story: fn(&mut Witness)) {
+    witness.use_journal();
+    story(witness);
 }
 
 fn first_start(witness: &mut Witness) {

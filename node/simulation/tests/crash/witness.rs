@@ -2,7 +2,6 @@
 //! has flushed also after a power failure.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
 
 use kraft_model::cleaner::CleaningPolicy;
 use kraft_model::log::Log;
@@ -21,8 +20,8 @@ use kraft_simulation::disk::{Disk, Missing, State};
 pub struct Witness {
     pub history: History<Promises>,
     process: Option<Process>,
-    /// Logs whose directories' names were not synced yet.
-    created: Vec<PathBuf>,
+    /// That of all logs.
+    config: LogConfig,
     /// Where other work happens within a job; see [`Disk::run_in_pieces`]. `None`: before it.
     pub point: Option<usize>,
     /// Whether a job had so many file operations.
@@ -51,6 +50,7 @@ const ORDER: CleaningOrder = CleaningOrder {
 };
 
 pub const T: TopicPartition = TopicPartition { topic: TopicId(1 << 70), partition: 0 };
+pub const IDLE: TopicPartition = TopicPartition { partition: 7, ..T };
 
 impl Witness {
     /// An empty disk, and no process.
@@ -59,8 +59,12 @@ impl Witness {
     }
 
     fn of_history(history: History<Promises>) -> Witness {
-        let (created, point, has_reached_point) = (Vec::new(), None, false);
-        Witness { history, process: None, created, point, has_reached_point }
+        Witness { history, process: None, config: CONFIG, point: None, has_reached_point: false }
+    }
+
+    /// New logs use the journal, and [`Witness::flush`] is its commit where that is enough.
+    pub fn use_journal(&mut self) {
+        self.config.flushes_before_ack = true;
     }
 
     /// A broker that has just registered for the first time.
@@ -95,7 +99,8 @@ impl Witness {
 
     pub fn start(&mut self, epoch: BrokerEpoch) {
         self.history.promise(Promises::is_used_again);
-        let process = Process::start().unwrap();
+        let mut process = Process::start().unwrap();
+        process.logs.values_mut().for_each(|found| found.log.set_config(self.config));
         assert!(!process.has_damage);
         process.register(epoch).unwrap();
         run_background();
@@ -114,15 +119,13 @@ impl Witness {
     /// kill -9. The next process does not know what this one has not synced.
     pub fn kill(&mut self, epoch: BrokerEpoch) {
         self.process = None;
-        self.created.clear();
         self.start(epoch);
     }
 
     pub fn create(&mut self, id: TopicPartition) {
         self.history.promise(|all| drop(all.logs.insert(id, LogPromise::new())));
-        self.running_process().create("t", id).unwrap();
-        let dir = self.log(id).dir();
-        self.created.push(dir);
+        let config = self.config;
+        self.running_process().create(id, config).unwrap();
         self.of(id, |log| log.can_be_missing = false);
     }
 
@@ -190,8 +193,9 @@ impl Witness {
     /// Deletes committed records that are old enough.
     pub fn expire(&mut self, id: TopicPartition, now_ms: i64) {
         let committed = self.running_process().logs[&id].high_watermark;
+        let config = LogConfig { retention_ms: 0, ..self.config };
         let log = self.log(id);
-        log.set_config(LogConfig { retention_ms: 0, ..CONFIG });
+        log.set_config(config);
         let start = log.retention_start(now_ms, committed).unwrap();
         self.advance_start(id, start.0);
     }
@@ -226,8 +230,33 @@ impl Witness {
 
     /// Flushes the log, and changes it `meanwhile`.
     pub fn flush(&mut self, id: TopicPartition, meanwhile: impl FnOnce(&mut Witness)) {
+        let Some(job) = self.log(id).commit_job() else { return self.sync_segments(id, meanwhile) };
+        let (version, end) = (self.version(id), self.log(id).end());
+        let committed = self.beside(|| job.run().unwrap(), meanwhile);
+        if !self.log(id).committed(committed) {
+            return self.sync_segments(id, |_| {});
+        }
+        let is_unchanged = self.version(id) == version;
+        assert!(
+            !is_unchanged || self.log(id).flushed() == end,
+            "a commit counts for the whole log"
+        );
+        self.of(id, |log| log.flushed(version, end.0));
+        self.free_journal();
+    }
+
+    fn sync_segments(&mut self, id: TopicPartition, meanwhile: impl FnOnce(&mut Witness)) {
         let flush = self.begin_flush(id);
         self.run_flush(id, flush, meanwhile);
+    }
+
+    /// Syncs the logs for which the journal waits. The log [`IDLE`] leaves it waiting.
+    fn free_journal(&mut self) {
+        let logs = self.running_process().logs.iter();
+        let holding = logs.filter(|(id, found)| **id != IDLE && found.log.holds_up_journal());
+        for id in Vec::from_iter(holding.map(|(id, _)| *id)) {
+            self.sync_segments(id, |_| {});
+        }
     }
 
     /// Flushes the log twice. The first job has not begun when the second one is made.
@@ -249,12 +278,8 @@ impl Witness {
         Flush { job, version }: Flush,
         meanwhile: impl FnOnce(&mut Witness),
     ) {
-        let (end, created) = (job.end().0, std::mem::take(&mut self.created));
-        let run = || {
-            kraft_storage::sync_names(&created).unwrap();
-            job.run().unwrap()
-        };
-        let flushed = self.beside(run, meanwhile);
+        let end = job.end().0;
+        let flushed = self.beside(|| job.run().unwrap(), meanwhile);
         self.log(id).flushed_up_to(flushed);
         let expected = self.history.last().logs[&id].kept_since(version).min(end);
         // A log that has restarted in the meantime has a start that is not flushed yet.
@@ -283,7 +308,6 @@ impl Witness {
     pub fn flush_segments(&mut self, id: TopicPartition) {
         let Some(job) = self.log(id).sealed_flush_job() else { return };
         let (end, version) = (job.end().0, self.version(id));
-        kraft_storage::sync_names(&std::mem::take(&mut self.created)).unwrap();
         let flushed = job.run().unwrap();
         self.log(id).flushed_up_to(flushed);
         self.of(id, |log| log.flushed(version, end));

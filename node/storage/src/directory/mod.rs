@@ -19,6 +19,7 @@ use self::session::{FLUSHED, SESSION, Session};
 use crate::disk::free_space::BALLAST;
 use crate::error::{Context, StorageError, is_disk_full};
 use crate::fs::{self, File, Mode};
+use crate::journal::Journal;
 use crate::metadata_log::METADATA_LOG;
 use crate::quorum::snapshot::Snapshots;
 use crate::quorum::voters::VoterNode;
@@ -331,6 +332,8 @@ impl LogDirectory {
     /// I/O errors. The marker may still exist then.
     pub fn begin(&self) -> Result<(), StorageError> {
         if let Some(epoch) = self.clean_stop {
+            // The last process may have been of a release without a journal, and a missing one would now count as lost.
+            Journal::prepare(&self.path)?;
             self.registered(epoch)?;
         }
         let marker = self.path.join(CLEAN_SHUTDOWN);

@@ -5,13 +5,14 @@ use std::io::{self, IoSlice};
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::panic::Location;
 use std::path::Path;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::SystemTime;
 
 use rustix::buffer::spare_capacity;
-use rustix::fs::{FallocateFlags, fallocate, fsync};
+use rustix::fs::{FallocateFlags, fallocate};
 use rustix::io::Errno;
 
-use super::{Mode, claims, skips_syncs, trusts_drive_cache, with};
+use super::{Mode, claims, skips_syncs, with};
 
 /// An open file, or an open directory that will be synced.
 #[derive(Debug)]
@@ -206,8 +207,7 @@ impl File {
     pub fn sync_all(&self) -> io::Result<()> {
         let synced = match self {
             File::Linux(_) if skips_syncs() => Ok(()),
-            File::Linux(file) if trusts_drive_cache() => fsync(file).map_err(io::Error::from),
-            File::Linux(file) => file.sync_all(),
+            File::Linux(file) => counted(file.sync_all()),
             File::Other(file) => file.sync(Location::caller()),
         };
         synced.inspect_err(claims::fsync_failed)
@@ -218,8 +218,7 @@ impl File {
     pub(crate) fn sync_data(&self) -> io::Result<()> {
         let synced = match self {
             File::Linux(_) if skips_syncs() => Ok(()),
-            File::Linux(file) if trusts_drive_cache() => fsync(file).map_err(io::Error::from),
-            File::Linux(file) => file.sync_data(),
+            File::Linux(file) => counted(file.sync_data()),
             File::Other(file) => file.sync(Location::caller()),
         };
         synced.inspect_err(claims::fsync_failed)
@@ -236,6 +235,18 @@ impl File {
             File::Other(file) => file.lock(),
         }
     }
+}
+
+static SYNCS: AtomicU64 = AtomicU64::new(0);
+
+/// The fsyncs that this process has made through this module.
+pub fn syncs() -> u64 {
+    SYNCS.load(Ordering::Relaxed)
+}
+
+fn counted(synced: io::Result<()>) -> io::Result<()> {
+    SYNCS.fetch_add(1, Ordering::Relaxed);
+    synced
 }
 
 #[cfg(target_os = "linux")]

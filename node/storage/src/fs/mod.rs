@@ -18,7 +18,7 @@ use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use claims::Claims;
-pub use file::{File, OpenFile, Status};
+pub use file::{File, OpenFile, Status, syncs};
 pub(crate) use linux::Linux;
 
 use crate::descriptors::retry_for_descriptor;
@@ -88,18 +88,6 @@ pub fn skip_syncs() {
 
 pub fn skips_syncs() -> bool {
     SKIPS_SYNCS.load(Ordering::Relaxed)
-}
-
-static TRUSTS_DRIVE_CACHE: AtomicBool = AtomicBool::new(false);
-
-/// From now on a sync of this process is a plain fsync. That differs only on macOS, where it leaves the data in the
-/// drive's cache, and takes a small part of the time. The data then survives a crash of the system, but not a power failure.
-pub fn trust_drive_cache() {
-    TRUSTS_DRIVE_CACHE.store(true, Ordering::Relaxed);
-}
-
-fn trusts_drive_cache() -> bool {
-    cfg!(target_vendor = "apple") && TRUSTS_DRIVE_CACHE.load(Ordering::Relaxed)
 }
 
 fn with<T>(work: impl FnOnce(&dyn FileSystem) -> T) -> T {

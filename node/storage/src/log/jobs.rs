@@ -11,6 +11,7 @@ use crate::disk::log_path::LogPath;
 use crate::disk::open_files::FileKind;
 use crate::error::{Context, StorageError};
 use crate::fs::{self, File};
+use crate::journal::{Commit, Journaled};
 use crate::limits::FLUSH_SEGMENTS;
 use crate::log::SegmentedLog;
 use crate::log::flush_limit::FlushLimit;
@@ -30,6 +31,8 @@ const SNAPSHOT_WORTH: u64 = 128 << 10;
 pub struct FlushJob {
     pub(crate) end: Offset,
     place: Arc<LogPath>,
+    /// The log's creation or truncation in the journal.
+    last_change: Option<Commit>,
     files: Vec<Result<(PathBuf, Arc<File>), StorageError>>,
     /// Sync the directory first: it contains the record of a truncation, which must be durable
     /// before the truncated file.
@@ -86,6 +89,8 @@ impl FlushJob {
             Err(_) if place.is_deleted() => Ok(()),
             result => result.map_err(|source| StorageError::Flush { path: place.dir(), source }),
         };
+        // If the journal has no room, a replay may bring truncated records back, but only where no others have replaced them.
+        self.last_change.as_ref().map(Commit::run).transpose()?;
         if self.sync_dir_first {
             in_place(place.sync())?;
         }
@@ -230,6 +235,7 @@ impl SegmentedLog {
         FlushJob {
             end,
             place: self.home.place.clone(),
+            last_change: self.journaled.as_deref().and_then(Journaled::last_change),
             files,
             sync_dir_first: !self.truncation_notes.is_empty(),
             sync_dir: std::mem::take(&mut self.names_changed),
@@ -246,6 +252,7 @@ impl SegmentedLog {
         FlushJob {
             end: Offset(-1),
             place: self.home.place.clone(),
+            last_change: None,
             files: Vec::new(),
             sync_dir_first: false,
             sync_dir: false,
@@ -293,6 +300,7 @@ impl SegmentedLog {
     pub fn flushed_up_to(&mut self, flushed: Flushed) {
         let end = flushed.limit.apply(flushed.end);
         self.flushed = self.flushed.max(end.min(self.end()));
+        self.journaled.iter_mut().for_each(|journaled| journaled.segments_synced(end));
     }
 
     pub(crate) fn has_garbage(&self) -> bool {

@@ -49,6 +49,7 @@ use kraft_model::{EpochEnd, Offset};
 use crate::disk::log_path::LogPath;
 use crate::disk::open_files::{FileKind, OpenFiles};
 use crate::error::StorageError;
+use crate::journal::Journaled;
 use crate::limits::MANY_SEGMENTS;
 use crate::log::aging::Aging;
 use crate::log::flush_limit::FlushLimits;
@@ -80,7 +81,7 @@ pub struct LogConfig {
     /// `message.timestamp.after.max.ms`: how far a record's timestamp may be in the future.
     pub timestamp_after_max_ms: i64,
     /// Acknowledgements must outlast a power failure. The log is then flushed when it is opened, so that
-    /// [`kraft_model::log::Log::flushed`] is its end, and a new start is synced at once.
+    /// [`kraft_model::log::Log::flushed`] is its end. Its appends go to the journal too, and a new start is synced at once.
     pub flushes_before_ack: bool,
 }
 
@@ -152,6 +153,8 @@ pub struct SegmentedLog {
     pub(super) version: u64,
     pub(super) verified: Arc<VerifiedRanges>,
     pub(super) aging: Aging,
+    /// The logs of a [`LogManager`](crate::LogManager) have a journal.
+    pub(super) journaled: Option<Box<Journaled>>,
     failure: OnceLock<StorageError>,
 }
 
@@ -195,6 +198,7 @@ impl SegmentedLog {
             version: 0,
             verified: Arc::default(),
             aging: Aging::default(),
+            journaled: None,
             failure: OnceLock::new(),
         }
     }
@@ -207,7 +211,7 @@ impl SegmentedLog {
         self.active.end
     }
 
-    /// All records below are flushed.
+    /// The segments have all records below on disk.
     pub fn flushed(&self) -> Offset {
         self.flushed
     }
@@ -243,6 +247,11 @@ impl SegmentedLog {
     /// The first failed write. After it the log accepts nothing more.
     pub fn failure(&self) -> Option<&StorageError> {
         self.failure.get()
+    }
+
+    /// For a log that is not used after its failure.
+    pub(super) fn take_failure(&mut self) -> Option<StorageError> {
+        self.failure.take()
     }
 
     pub(super) fn fail(&self, error: StorageError) {
@@ -287,6 +296,7 @@ impl SegmentedLog {
         if !self.write(&mut [IoSlice::new(&records.bytes)], position) {
             return;
         }
+        self.journal(&[&records.bytes], records.end);
         for (at, batch) in ValidBatch::appended(records) {
             self.note(position + at as u64, &batch);
         }
@@ -310,12 +320,25 @@ impl SegmentedLog {
             if !self.write(&mut [IoSlice::new(&stamp), IoSlice::new(rest)], position) {
                 return;
             }
+            self.journal(&[&stamp, rest], batch.end());
             self.note(position, &batch);
             if let Some(tail_cache) = &mut self.active.tail_cache {
                 tail_cache.push(&batch, &[&stamp, rest]);
             }
             self.active.note_append(base, position);
             self.active.spill_if_due(&self.home);
+        }
+    }
+
+    /// Offers the journal the batches that follow the log's end.
+    fn journal(&mut self, batches: &[&[u8]], end: Offset) {
+        let (previous_epoch, base) = (self.last_epoch(), self.end());
+        match &mut self.journaled {
+            Some(journaled) if self.config.flushes_before_ack => {
+                journaled.appended(previous_epoch, batches, base, end);
+            }
+            Some(journaled) => journaled.leave_out(end),
+            None => {}
         }
     }
 

@@ -149,7 +149,13 @@ impl SegmentedLog {
             return;
         }
         self.start = start;
-        self.flushed = self.flushed.max(start);
+        // A recovery ends at the first incomplete segment, even if that is hidden.
+        if !(self.journaled.is_some()
+            && self.config.flushes_before_ack
+            && self.has_hidden_segments())
+        {
+            self.flushed = self.flushed.max(start);
+        }
         self.epochs_changed |= self.epochs.advance_start(start);
         self.fit_holes();
     }

@@ -49,6 +49,8 @@ impl SegmentedLog {
         self.flushed = self.flushed.min(self.end());
         self.epochs_changed |= self.epochs.truncate(self.end());
         self.flush_limits.lower(self.end());
+        let end = self.end();
+        self.journaled.iter_mut().for_each(|journaled| journaled.truncated(end, end));
         self.header_digests.truncate(self.end());
         self.fit_holes();
         snapshots::remove_snapshots_above(&self.home.place, self.end());
@@ -134,6 +136,7 @@ impl SegmentedLog {
         self.header_digests = Default::default();
         self.fit_holes();
         self.flush_limits.lower(Offset::ZERO);
+        self.journaled.iter_mut().for_each(|journaled| journaled.truncated(Offset::ZERO, start));
         snapshots::remove_snapshots_above(&self.home.place, Offset(-1));
         (self.epochs_changed, self.names_changed) = (true, true);
     }

@@ -6,11 +6,12 @@ use std::path::Path;
 
 use kraft_model::Offset;
 
-use super::{checked_offsets, journal};
+use super::{changes, checked_offsets};
 use crate::directory::session;
 use crate::disk::open_files::FileKind;
 use crate::error::{Context, StorageError};
 use crate::fs::{self, Mode};
+use crate::journal;
 use crate::read::headers::{Floor, locate};
 use crate::view::segments;
 use crate::{Checkpoint, METADATA_LOG};
@@ -26,19 +27,24 @@ pub fn pretend_reboot(dir: &Path) -> Result<(), StorageError> {
 
 /// Removes the records that only the page cache may have, and returns their bytes.
 ///
-/// These are the records of each last segment from the checkpointed recovery point on: full segments are synced at once. With
-/// `log.flush=before-ack` that checkpoint is far behind what is synced, so do not call this then.
+/// These are the records of each last segment from the checkpointed recovery point on: full segments are synced at once. The
+/// topics that are `flushed` before their acknowledgements lose nothing.
 ///
 /// # Errors
 ///
 /// I/O errors, and a damaged checkpoint.
-pub fn lose_unsynced_records(dir: &Path) -> Result<u64, StorageError> {
+pub fn lose_unsynced_records(
+    dir: &Path,
+    flushed: impl Fn(&str) -> bool,
+) -> Result<u64, StorageError> {
     let mut synced = Checkpoint::RecoveryPoint.read(dir)?;
-    let later = journal::read(dir, &[])?.entries;
+    let later = changes::read(dir, &[])?.entries;
     synced.extend(later.into_iter().map(|(key, entry)| (key, entry.recovery_point)));
     let mut lost_bytes = 0;
     for log in fs::list(dir).context("list", dir)? {
-        let Some(partition) = partition_in(&log) else { continue };
+        let Some(partition) = partition_in(&log).filter(|(topic, _)| !flushed(topic)) else {
+            continue;
+        };
         let Some(last) = segments(&log)?.pop() else { continue };
         let path = FileKind::Log.path(&log, last.0);
         let file = fs::open(&path).context("open", &path)?;
@@ -54,13 +60,13 @@ pub fn lose_unsynced_records(dir: &Path) -> Result<u64, StorageError> {
     Ok(lost_bytes)
 }
 
-/// Removes all logs of partitions with their checkpoints, and returns the number of the logs.
+/// Removes all logs of partitions with their checkpoints and their journal, and returns the number of the logs.
 ///
 /// # Errors
 ///
 /// I/O errors.
 pub fn lose_all_logs(dir: &Path) -> Result<usize, StorageError> {
-    journal::remove(dir)?;
+    changes::remove(dir)?;
     session::forget(dir, session::FLUSHED)?;
     let checkpoints = Checkpoint::ALL.map(Checkpoint::file_name);
     let mut logs = 0;
@@ -71,6 +77,7 @@ pub fn lose_all_logs(dir: &Path) -> Result<usize, StorageError> {
         } else if checkpoints
             .iter()
             .chain([&checked_offsets::NAME])
+            .chain(&journal::FILES)
             .any(|name| path.ends_with(name))
         {
             fs::remove_file(&path).context("delete", &path)?;

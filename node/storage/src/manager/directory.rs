@@ -12,16 +12,17 @@ use kraft_model::Offset;
 use kraft_model::collect::CollectByInsert;
 
 use super::Background;
+use super::changes::ChangeLog;
 use super::found::{DirectoryState, OpenError, io_error};
-use super::journal::Journal;
 use super::listing::{Listing, PartitionDir, has_records, list};
 use super::offsets::{Key, Offsets};
 use crate::disk::free_space::drop_ballast;
+use crate::journal::Journal;
 use crate::state_files::durable;
 use crate::state_files::topic_file;
 use crate::state_files::truncation_notes::has_truncation_notes;
 use crate::{Checkpoint, DeleteJob, DirSuffix, LogPath, OpenState, PartitionOffsets, StorageError};
-use crate::{fs, is_disk_full, read_topic};
+use crate::{FlushJob, fs, is_disk_full, read_topic};
 
 pub(super) struct Directory {
     pub path: Arc<Path>,
@@ -34,13 +35,14 @@ pub(super) struct Directory {
     pub has_start_notes: bool,
     /// A write has failed. Nothing in the directory is changed any more.
     pub is_offline: AtomicBool,
+    pub journal: Arc<Journal>,
     offsets: Mutex<Offsets>,
     /// Locked while the name of a log passes to another log, because the two logs may belong to
     /// different shards. Locked before `offsets`.
     names: Mutex<()>,
     /// Locked while the checkpoints are written. Locked before `offsets`.
-    /// Without a journal the next write is a complete one: at first, and after a failure.
-    writing: Mutex<Option<Journal>>,
+    /// Without a change log the next write is a complete one: at first, and after a failure.
+    writing: Mutex<Option<ChangeLog>>,
     /// Logs to delete when the checkpoints no longer contain them.
     doomed: Mutex<Vec<DeleteJob>>,
     background: Background,
@@ -58,8 +60,10 @@ impl Directory {
         let DirectoryState { path, was_clean, is_intact } = found;
         fs::create_dir_all(&path).map_err(|source| io_error("create", &path, &path, source))?;
         let offsets = Offsets::read(&path)?;
+        let path: Arc<Path> = path.into();
         Ok(Arc::new(Directory {
-            path: path.into(),
+            journal: Journal::of(Arc::clone(&path)),
+            path,
             // Without checkpoints it is unknown whether the logs are complete.
             was_clean: was_clean && !offsets.is_lost,
             is_intact: is_intact && !offsets.is_lost,
@@ -148,14 +152,16 @@ impl Directory {
         synced.map_err(|source| io_error("sync", &self.path, &self.path, source))
     }
 
-    /// Adds the changes to the journal if that is enough, and writes the checkpoints otherwise. Waits for the disk.
+    /// Adds the changes to the change log if that is enough, and writes the checkpoints otherwise. Waits for the disk.
     pub(super) fn write_changes(&self) -> Result<(), OpenError> {
+        self.checkpoint_journal()?;
         let mut writing = lock(&self.writing);
-        let changes = writing.as_ref().and_then(|journal| self.offsets().take_changes(journal));
-        if let Some((journal, changes)) = writing.take().zip(changes) {
-            match journal.append(&self.path, &changes) {
-                Ok(journal) => {
-                    *writing = Some(journal);
+        let changes =
+            writing.as_ref().and_then(|change_log| self.offsets().take_changes(change_log));
+        if let Some((change_log, changes)) = writing.take().zip(changes) {
+            match change_log.append(&self.path, &changes) {
+                Ok(change_log) => {
+                    *writing = Some(change_log);
                     return Ok(());
                 }
                 Err(error) if error.kind() == io::ErrorKind::NotFound || is_disk_full(&error) => {}
@@ -170,18 +176,33 @@ impl Directory {
 
     /// Writes the checkpoints completely. Waits for the disk.
     pub(super) fn write(&self) -> Result<(), OpenError> {
-        let mut journal = lock(&self.writing);
-        *journal = None;
+        let mut change_log = lock(&self.writing);
+        *change_log = None;
         let marks = self.offsets().begin_write();
+        self.checkpoint_journal()?;
         let write = || marks.write(&self.path);
         // Deleted logs and segments free their space only after this.
         let written = match write() {
             Err(error) if error.is_full() && drop_ballast(&self.path) => write(),
             written => written,
         };
-        *journal = Some(written.map_err(|source| self.failed(source))?);
+        *change_log = Some(written.map_err(|source| self.failed(source))?);
         self.offsets().written();
         Ok(())
+    }
+
+    /// The journal must have the removals and truncations of logs before the checkpoints forget them.
+    fn checkpoint_journal(&self) -> Result<(), OpenError> {
+        self.journal.checkpoint().map_err(|source| self.failed(source))
+    }
+
+    /// Syncs a log that is set aside, because the journal no longer stands in for its segments.
+    pub(super) fn sync_stray(&self, job: FlushJob) {
+        (self.background)(Box::new(move || {
+            if let Err(error) = job.run() {
+                tracing::warn!(%error, "cannot flush a stray log");
+            }
+        }));
     }
 
     /// After a power failure, logs may begin and end before their checkpoints. If the process is
@@ -192,7 +213,7 @@ impl Directory {
         written.map_err(|source| self.failed(source))
     }
 
-    fn failed(&self, source: StorageError) -> OpenError {
+    pub(super) fn failed(&self, source: StorageError) -> OpenError {
         let directory = self.path.to_path_buf();
         OpenError::Log { path: directory.clone(), directory, source: source.into() }
     }

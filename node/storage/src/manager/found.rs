@@ -4,8 +4,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use kraft_model::Offset;
 use kraft_model::replica::{EndedTransaction, Producers};
+use kraft_model::{EpochEnd, Offset};
 
 use crate::{LogDirectory, PartitionLog, StorageError, is_disk_full};
 
@@ -69,6 +69,18 @@ pub struct FoundLog {
     /// The transactions whose markers may not be committed.
     pub ending: Vec<EndedTransaction>,
     pub directory: Arc<Path>,
+    /// The end of the last committed record that the log lacks after a power failure, with its epoch.
+    pub missing: Option<EpochEnd>,
+}
+
+impl FoundLog {
+    /// The partition had committed the records up to here before a power failure.
+    pub fn expect(&mut self, committed: EpochEnd) {
+        let is_later = self.missing.is_none_or(|known| known.end < committed.end);
+        if is_later && self.log.lacks(committed).is_some() {
+            self.missing = Some(committed);
+        }
+    }
 }
 
 pub(super) fn io_error(

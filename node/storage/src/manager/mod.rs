@@ -1,32 +1,32 @@
 //! All log directories of a broker: opens, creates and deletes logs, and writes the checkpoints.
 
 mod accidents;
+mod changes;
 mod checked_offsets;
 mod directory;
 mod found;
-mod journal;
 mod listing;
 mod losses;
 mod mark;
 mod offsets;
 mod opening;
+mod replaying;
 #[cfg(test)]
 mod tests;
 
 use std::collections::BTreeSet;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use kraft_model::collect::CollectByInsert;
 use kraft_model::replica::Producers;
 use kraft_model::{Offset, TopicPartition};
 
-use crate::state_files::durable;
+use crate::journal::Journaled;
+use crate::limits::JournalLimits;
 use crate::{
     DeleteJob, DeleteTruncationNotes, DirSuffix, LogConfig, LogPath, OpenFiles, PartitionLog,
-    StorageError,
 };
 
 use directory::{Directory, report_stray};
@@ -35,8 +35,8 @@ use losses::Losses;
 use offsets::{Key, key};
 
 pub use accidents::{lose_all_logs, lose_unsynced_records, pretend_reboot};
+pub use changes::read_high_watermarks;
 pub use found::{DirectoryState, FoundLog, OpenError};
-pub use journal::read_high_watermarks;
 pub use mark::Mark;
 pub use opening::Opened;
 
@@ -54,6 +54,7 @@ pub struct Stray {
 pub struct LogManager {
     directories: Vec<Arc<Directory>>,
     files: Arc<OpenFiles>,
+    journal_limits: JournalLimits,
     /// Losses that were found when the logs were opened, until the controller has the registration.
     losses: Mutex<Losses>,
     /// Whether the broker has registered. Until then the checkpoints are not written, because they
@@ -79,10 +80,28 @@ impl LogManager {
         Ok(LogManager {
             directories,
             files: OpenFiles::new(open_files),
+            journal_limits: JournalLimits::default(),
             losses: Mutex::default(),
             is_registered: AtomicBool::new(false),
             stranded: Mutex::default(),
         })
+    }
+
+    /// `log.journal.bytes`: the most that the journal of each directory takes.
+    #[must_use]
+    pub fn with_journal_bytes(self, bytes: u64) -> LogManager {
+        LogManager { journal_limits: JournalLimits { bytes }, ..self }
+    }
+
+    /// Whether a journal has turned to its other file since the last call. Flush each log then that
+    /// [holds it up](PartitionLog::holds_up_journal).
+    pub fn take_journal_turn(&self) -> bool {
+        self.directories.iter().filter(|directory| directory.journal.take_turn()).count() > 0
+    }
+
+    /// Empties the journals at an orderly stop, when all logs are flushed. Waits for the disk.
+    pub fn close_journals(&self) -> Result<(), OpenError> {
+        self.online().try_for_each(|at| at.journal.close().map_err(|source| at.failed(source)))
     }
 
     /// D4: gives up a directory that has failed, and returns whether this is news. `None` if the broker cannot go on
@@ -215,10 +234,13 @@ impl LogManager {
         let files = Arc::clone(&self.files);
         let free_name = || directory.free_name(&path, owner);
         let log = PartitionLog::create(&path, id.topic, config, files, is_named, free_name);
-        let log = log.map_err(|source| {
+        let mut log = log.map_err(|source| {
             let directory = directory.path.to_path_buf();
             OpenError::Log { directory, path: path.clone(), source: source.into() }
         })?;
+        // A replay could not tell this log's directory from that of its predecessor.
+        let topic_name = Some(&**topic).filter(|_| config.flushes_before_ack && !is_named);
+        log.join_journal(Journaled::created(Arc::clone(&directory.journal), id, topic_name));
         let place = Arc::clone(log.place());
         directory.offsets().assign_name(key, log.number(), place, metadata);
         directory.count.fetch_add(1, Ordering::Relaxed);
@@ -228,12 +250,13 @@ impl LogManager {
             high_watermark: Offset::ZERO,
             producers: Producers::default(),
             ending: Vec::new(),
+            missing: None,
             directory: Arc::clone(&directory.path),
         }))
     }
 
     /// Before a log is created in `home`: returns the log that has this name there, and whether the
-    /// checkpoint files of any directory may still contain an earlier log with this name. `None` if a
+    /// checkpoints or the journal of any directory may still contain an earlier log with this name. `None` if a
     /// later topic has the name.
     fn take_name(
         &self,
@@ -246,16 +269,19 @@ impl LogManager {
             let (_, is_named_there) = other.offsets().take_name(key, metadata)?;
             is_named |= is_named_there;
         }
+        is_named |= owner.is_some();
         Some((owner, is_named))
     }
 
     /// Renames a partition's directory at once, and deletes it in the background.
-    pub fn delete(&self, log: PartitionLog, topic: &Arc<str>, id: TopicPartition) {
+    pub fn delete(&self, mut log: PartitionLog, topic: &Arc<str>, id: TopicPartition) {
         let Some(directory) = self.leaving(&log, id) else { return };
         let _alone = directory.names();
         directory.count.fetch_sub(1, Ordering::Relaxed);
         let (path, number) = (log.dir(), log.number());
+        let journaled = log.leave_journal();
         let renamed = log.delete();
+        journaled.inspect(Journaled::removed);
         directory.offsets().release_name(&key(topic, id), number);
         match renamed {
             Ok(job) => directory.doom(job),
@@ -291,10 +317,14 @@ impl LogManager {
         self.rename_stray(stray, why);
     }
 
-    fn rename_stray(&self, Stray { id, topic, log }: Stray, why: &str) {
+    fn rename_stray(&self, Stray { id, topic, mut log }: Stray, why: &str) {
         let Some(directory) = self.leaving(&log, id) else { return };
         let _alone = directory.names();
         let renamed = log.place().rename_as(DirSuffix::Stray);
+        if log.depends_on_journal() {
+            directory.sync_stray(log.flush_job());
+        }
+        log.leave_journal().inspect(Journaled::removed);
         directory.offsets().release_name(&key(&topic, id), log.number());
         match renamed {
             Ok(kept_as) => report_stray(&kept_as, why),
@@ -310,7 +340,7 @@ impl LogManager {
         self.write_marks(marks, Directory::write_changes)
     }
 
-    /// As [`LogManager::checkpoint`], for an orderly stop: it leaves no journal, so that Kafka's files are up to date.
+    /// As [`LogManager::checkpoint`], for an orderly stop: it leaves no change log, so that Kafka's files are up to date.
     pub fn last_checkpoint(&self, marks: Vec<Mark>) -> Result<(), OpenError> {
         self.write_marks(marks, Directory::write)
     }
@@ -342,18 +372,4 @@ impl LogManager {
         }
         Ok(())
     }
-}
-
-/// Syncs the names of new logs' directories. Their contents are flushed with their logs.
-///
-/// # Errors
-///
-/// [`StorageError::Flush`].
-pub fn sync_names(created: &[PathBuf]) -> Result<(), StorageError> {
-    let parents: BTreeSet<&_> =
-        created.iter().filter_map(|directory| directory.parent()).collect_by_insert();
-    parents.into_iter().try_for_each(|parent| {
-        let flushed = durable::sync_dir(parent);
-        flushed.map_err(|source| StorageError::Flush { path: parent.to_owned(), source })
-    })
 }

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use kraft_model::collect::CollectByInsert;
 use kraft_model::{Offset, TopicId, TopicPartition};
 
+use super::changes::{self, ChangeLog};
 use super::checked_offsets::{self, Entries, Entry};
 use super::found::{OpenError, io_error};
-use super::journal::{self, Journal};
 use super::mark::{Mark, next_number};
 use crate::error::Context;
 use crate::fs;
@@ -67,17 +67,17 @@ pub(super) struct Checkpoints {
 }
 
 impl Checkpoints {
-    /// Log starts are written first, because deleted records need not be on disk. Returns the journal that may follow.
-    pub(super) fn write(&self, directory: &Path) -> Result<Journal, StorageError> {
+    /// Log starts are written first, because deleted records need not be on disk. Returns the change log that may follow.
+    pub(super) fn write(&self, directory: &Path) -> Result<ChangeLog, StorageError> {
         let (path, text) =
             (directory.join(checked_offsets::NAME), checked_offsets::text(&self.checked));
         durable::replace_file(&path, text.as_bytes()).context("write", &path)?;
         Checkpoint::LogStart.write(directory, &self.log_starts)?;
         Checkpoint::HighWatermark.write(directory, &self.high_watermarks)?;
         // The last write syncs the directory.
-        journal::remove(directory)?;
+        changes::remove(directory)?;
         Checkpoint::RecoveryPoint.write(directory, &self.recovery_points)?;
-        Ok(Journal::after(text.as_bytes()))
+        Ok(ChangeLog::after(text.as_bytes()))
     }
 
     /// Returns the previous entry.
@@ -88,8 +88,8 @@ impl Checkpoints {
         self.checked.insert(key.clone(), entry)
     }
 
-    /// Adds the journal to Kafka's files, and to `checked` unless an interrupted write has already replaced that.
-    fn add(&mut self, changes: journal::Changes, checked: Option<&mut Entries>) {
+    /// Adds the change log to Kafka's files, and to `checked` unless an interrupted write has already replaced that.
+    fn add(&mut self, changes: changes::Changes, checked: Option<&mut Entries>) {
         for (key, entry) in &changes.entries {
             self.insert(key, *entry);
         }
@@ -142,7 +142,7 @@ impl Offsets {
             log_starts: read(Checkpoint::LogStart)?,
             checked: Entries::new(),
         };
-        let changes = journal::read(directory, &content.unwrap_or_default());
+        let changes = changes::read(directory, &content.unwrap_or_default());
         let failed = |source| OpenError::Log { directory: directory.to_owned(), path, source };
         checkpoints.add(changes.map_err(Box::new).map_err(failed)?, checked.as_mut());
         let Some(checked) = checked else {
@@ -303,9 +303,9 @@ impl Offsets {
         }
     }
 
-    /// The changes since the last write, if it is enough to add them to this journal.
-    pub(super) fn take_changes(&mut self, journal: &Journal) -> Option<Entries> {
-        let fits = journal.takes(self.changes.len(), self.checkpoints.checked.len());
+    /// The changes since the last write, if it is enough to add them to this change log.
+    pub(super) fn take_changes(&mut self, change_log: &ChangeLog) -> Option<Entries> {
+        let fits = change_log.takes(self.changes.len(), self.checkpoints.checked.len());
         (fits && !self.is_void && self.forgotten.is_empty())
             .then(|| std::mem::take(&mut self.changes))
     }

@@ -22,7 +22,7 @@ use std::thread;
 
 use kraft_model::log::Log;
 use kraft_model::replica::{EndedTransaction, Producers, initial_high_watermark};
-use kraft_model::{Offset, Shipped, TopicPartition};
+use kraft_model::{EpochEnd, Offset, Shipped, TopicPartition};
 
 use super::LogManager;
 use super::checked_offsets::Entry;
@@ -32,6 +32,8 @@ use super::listing::{Listing, PartitionDir, none_twice};
 use super::losses::Losses;
 use super::mark::{Mark, committed_epoch};
 use super::offsets::Key;
+use super::replaying::Leftover;
+use crate::journal::{Appended, Journaled};
 use crate::state_files::truncation_notes::has_truncation_notes;
 use crate::{
     Damage, Hole, LogConfig, OpenState, PartitionLog, Recovery, SegmentedLog, StorageError, fs,
@@ -39,6 +41,21 @@ use crate::{
 
 /// The checkpoints of logs that are missing in a log directory.
 type Gone = BTreeMap<Key, OpenState>;
+
+/// What is known of a log before its files are read.
+#[derive(Clone, Copy)]
+struct Known<'a> {
+    config: LogConfig,
+    state: OpenState,
+    /// The records that a power failure may have taken from its segments.
+    journaled: &'a [Appended],
+}
+
+impl Known<'_> {
+    fn with_full_scan(self) -> Self {
+        Known { state: OpenState { clean: false, scan_all: true, ..self.state }, ..self }
+    }
+}
 
 /// The result of opening all logs.
 #[derive(Default)]
@@ -65,6 +82,8 @@ impl LogManager {
     ///
     /// If a thread has panicked.
     pub fn open_all(&self, config: LogConfig, threads: usize) -> Result<Opened, OpenError> {
+        let journals = self.directories.iter().map(|directory| directory.read_journal());
+        let journals: Vec<Leftover> = journals.collect::<Result<_, _>>()?;
         let listings = self.directories.iter().map(|directory| directory.list());
         let listings: Vec<Listing> = listings.collect::<Result<_, _>>()?;
         for (directory, listing) in self.directories.iter().zip(&listings) {
@@ -84,7 +103,9 @@ impl LogManager {
         let mut losses = Losses::default();
         let gone = self.directories.iter().zip(&listings);
         let gone: Vec<Gone> = gone.map(|(at, listing)| at.forget_missing(listing)).collect();
-        let is_damaged = self.find_missing_logs(&listings, &gone, &mut losses);
+        losses.set_aside.extend(journals.iter().filter_map(|journal| journal.loss.clone()));
+        let is_damaged =
+            self.find_missing_logs(&listings, &gone, &mut losses) || !losses.set_aside.is_empty();
         let lacks_checkpoints =
             self.directories.iter().any(|directory| directory.offsets().is_lost);
         let mut all = Opened { is_damaged, lacks_checkpoints, ..Opened::default() };
@@ -96,8 +117,21 @@ impl LogManager {
                 partition_dirs.get(next.fetch_add(1, Ordering::Relaxed))
             {
                 let state = state_of(directory, partition_dir, &gone);
-                let (found, recovery) = self.open(directory, partition_dir, config, state)?;
-                opened.push((directory.is_intact, partition_dir.id, found, recovery));
+                let (own, journaled) = self.journaled(&journals, directory, partition_dir.id);
+                // The journal is emptied, so a log that depends on it is flushed, whatever the node's setting is.
+                let flushes =
+                    config.flushes_before_ack || journaled.is_some() || own.is_unreadable();
+                let config = LogConfig { flushes_before_ack: flushes, ..config };
+                let journaled = journaled.filter(|_| !directory.is_intact).unwrap_or_default();
+                let known = Known { config, state, journaled };
+                let (found, recovery) = self.open(directory, partition_dir, known)?;
+                // Without a power failure only damage loses records, and it is unknown which ones.
+                let is_lost = recovery.damage.as_ref().is_some_and(|damage| {
+                    directory.is_intact
+                        || damage.below_recovery_point
+                        || damage.below_high_watermark
+                });
+                opened.push((is_lost || own.loss.is_some(), partition_dir.id, found, recovery));
             }
             Ok(opened)
         };
@@ -108,11 +142,7 @@ impl LogManager {
         });
         for part in parts {
             let part = part.unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
-            for (is_intact, id, found, recovery) in part {
-                // Without a power failure only damage loses records, and it is unknown which ones.
-                let is_lost = recovery.damage.as_ref().is_some_and(|damage| {
-                    is_intact || damage.below_recovery_point || damage.below_high_watermark
-                });
+            for (is_lost, id, found, recovery) in part {
                 all.is_damaged |= is_lost;
                 all.complete.extend(Some(id).filter(|_| !is_lost));
                 if let Some(damage) = recovery.damage {
@@ -125,7 +155,25 @@ impl LogManager {
         all.has_damage |= all.is_damaged;
         losses.is_any = all.has_damage;
         *self.losses() = losses;
+        for directory in &self.directories {
+            directory
+                .journal
+                .begin(self.journal_limits)
+                .map_err(|source| directory.failed(source))?;
+        }
         Ok(all)
+    }
+
+    /// The journal of a log's directory, and the log's entries. The operator may have moved the log away from those.
+    fn journaled<'a>(
+        &self,
+        journals: &'a [Leftover],
+        home: &Arc<Directory>,
+        id: TopicPartition,
+    ) -> (&'a Leftover, Option<&'a [Appended]>) {
+        let own =
+            &journals[self.directories.iter().take_while(|at| !Arc::ptr_eq(at, home)).count()];
+        (own, own.of(id).or_else(|| journals.iter().find_map(|other| other.of(id))))
     }
 
     /// Finds logs that are missing although a checkpoint contains them. Returns whether one of them
@@ -169,19 +217,26 @@ impl LogManager {
         &self,
         directory: &Arc<Directory>,
         partition_dir: &PartitionDir,
-        config: LogConfig,
-        state: OpenState,
+        known: Known<'_>,
     ) -> Result<(FoundLog, Recovery), OpenError> {
         let failed = |source| OpenError::Log {
             directory: directory.path.to_path_buf(),
             path: partition_dir.path.clone(),
             source: Box::new(source),
         };
-        let (log, recovery, ending, producers) =
-            self.read(directory, partition_dir, config, state).map_err(failed)?;
+        let (mut log, recovery, ending, producers) =
+            self.read(directory, partition_dir, known).map_err(failed)?;
+        let journal = Arc::clone(&directory.journal);
+        log.join_journal(Journaled::new(journal, partition_dir.id, log.synced_end()));
         report(&partition_dir.path, &recovery, log.holes());
         directory.count.fetch_add(1, Ordering::Relaxed);
-        let found = FoundLog {
+        let checked = directory.offsets().checked(&partition_dir.key());
+        let checked = checked.filter(|entry| entry.topic == log.topic() && entry.epoch >= 0);
+        let is_same_log = directory.is_intact
+            || checked
+                .is_some_and(|entry| entry.epoch == committed_epoch(&log, recovery.high_watermark));
+        let mut found = FoundLog {
+            missing: None,
             topic: Arc::clone(&partition_dir.topic),
             producers,
             ending,
@@ -189,11 +244,16 @@ impl LogManager {
                 Shipped,
                 recovery.high_watermark,
                 log.start(),
-                directory.is_intact,
+                is_same_log,
             ),
             log,
             directory: Arc::clone(&directory.path),
         };
+        if let Some(Entry { epoch, high_watermark: end, .. }) =
+            checked.filter(|_| !directory.is_intact)
+        {
+            found.expect(EpochEnd { epoch, end });
+        }
         let mut offsets = directory.offsets();
         // Its partition is in the first metadata that the shards get, or it becomes a stray.
         let (log, place) = (found.log.number(), Arc::clone(found.log.place()));
@@ -207,9 +267,9 @@ impl LogManager {
         &self,
         directory: &Directory,
         partition_dir: &PartitionDir,
-        config: LogConfig,
-        state: OpenState,
+        known: Known<'_>,
     ) -> Result<(PartitionLog, Recovery, Vec<EndedTransaction>, Producers), StorageError> {
+        let Known { config, state, journaled } = known;
         let log = SegmentedLog::empty(
             &partition_dir.path,
             config,
@@ -219,7 +279,7 @@ impl LogManager {
         let checked =
             directory.offsets().checked(&partition_dir.key()).filter(|_| directory.is_intact);
         let topic = partition_dir.id.topic;
-        let read = PartitionLog::load(log, topic, Some(topic), state).and_then(
+        let read = PartitionLog::load(log, topic, Some(topic), state, journaled).and_then(
             |(mut log, mut recovery)| {
                 if let Some(at) = checked.and_then(|checked| wrong_epoch(&log, &checked)) {
                     let damage = Damage::of_epoch(&log, at);
@@ -241,16 +301,12 @@ impl LogManager {
         );
         match read {
             // The damaged records were flushed, so that the first attempt did not look at them.
-            Err(error) if error.is_damage() && !state.scan_all => self.read(
-                directory,
-                partition_dir,
-                config,
-                OpenState { clean: false, scan_all: true, ..state },
-            ),
+            Err(error) if error.is_damage() && !state.scan_all => {
+                self.read(directory, partition_dir, known.with_full_scan())
+            }
             // A segment was divided, so that the disk has room for its repair.
             Err(StorageError::Io { source, .. }) if source.kind() == io::ErrorKind::Interrupted => {
-                let state = OpenState { clean: false, scan_all: true, ..state };
-                self.read(directory, partition_dir, config, state)
+                self.read(directory, partition_dir, known.with_full_scan())
             }
             read => read,
         }
@@ -275,7 +331,7 @@ impl Damage {
             position: 0,
             reason: "a batch has another leader epoch than at the last checkpoint".to_owned(),
             set_aside: Vec::new(),
-            below_recovery_point: at < log.flushed(),
+            below_recovery_point: at < log.recovery_point(),
             below_high_watermark: true,
             former_end: log.end(),
         }
@@ -305,7 +361,10 @@ fn report(path: &Path, recovery: &Recovery, holes: Vec<Hole>) {
     for Hole { from, to } in holes {
         tracing::error!(%log, %from, %to, "records are damaged; they are fetched again if another replica has them");
     }
-    if recovery.truncated_bytes > 0 {
+    if recovery.replayed_bytes > 0 {
+        let bytes = recovery.replayed_bytes;
+        tracing::info!(%log, bytes, "the last records of a log were taken from the journal");
+    } else if recovery.truncated_bytes > 0 {
         let bytes = recovery.truncated_bytes;
         tracing::warn!(%log, bytes, "an incomplete write at the end of a log was removed");
     }

@@ -2,6 +2,7 @@
 
 mod case;
 mod counting;
+mod journal;
 mod losses;
 mod many;
 mod restarts;
@@ -257,7 +258,8 @@ fn a_log_that_is_being_deleted_does_not_write_into_the_next_one_of_its_name() {
     disks.delete(old.log, &old.topic, id(1));
     let names =
         fs::read_dir(new.log.dir()).expect("a log").flatten().map(|entry| entry.file_name());
-    assert_eq!(names.collect::<Vec<_>>(), ["partition.metadata"]);
+    let others = names.filter(|name| !name.to_string_lossy().ends_with(".cut"));
+    assert_eq!(others.collect::<Vec<_>>(), ["partition.metadata"]);
 }
 
 #[test]

@@ -9,6 +9,7 @@ use kraft_model::{EpochEnd, LeaderEpoch, Offset};
 use kraft_records::Records;
 
 use super::PartitionLog;
+use crate::journal::Journaled;
 use crate::state_files::truncation_notes::TruncationNote;
 
 impl Log for PartitionLog {
@@ -23,7 +24,9 @@ impl Log for PartitionLog {
     }
 
     fn flushed(&self) -> Offset {
-        self.unsynced_start.map_or(self.log.flushed(), flushed_after_restart)
+        let committed = self.log.journaled.as_deref().map_or(Offset::ZERO, Journaled::committed);
+        let durable = self.log.flushed().max(committed).max(self.log.start());
+        self.unsynced_start.map_or(durable, flushed_after_restart)
     }
 
     fn last_epoch(&self) -> i32 {

@@ -1,28 +1,32 @@
 //! A partition's log: the directory `<topic>-<partition>/` with its segments and
 //! `partition.metadata`.
 //!
-//! [`PartitionLog`] is what a broker has of a log. `machine` is its side for the replica machine. `repair`, `purged`,
+//! [`PartitionLog`] is what a broker has of a log. `machine` is its side for the replica machine, and `journaled` that for the journal. `repair`, `purged`,
 //! `full_disk` and `aging` add what a shard needs for damage, compaction, a full disk and skipped time.
 
 mod aging;
 mod full_disk;
+mod journaled;
 mod machine;
 mod purged;
 mod repair;
 
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use kraft_model::cleaner::Dirt;
+use kraft_model::log::flushed_after_restart;
 use kraft_model::replica::{EndedTransaction, Producers};
-use kraft_model::{LeaderEpoch, Offset, TopicId};
+use kraft_model::{EpochEnd, LeaderEpoch, Offset, TopicId};
 
 use crate::cleaner::{CleanJob, Cleaned, CleaningOrder};
 use crate::disk::log_path::{self, LogPath};
 use crate::disk::open_files::OpenFiles;
 use crate::error::{Context, StorageError};
 use crate::fs;
+use crate::journal::Appended;
 use crate::log::jobs::{DeleteJob, FlushJob, Flushed};
 use crate::log::producers::aborted::AbortedTransaction;
 use crate::log::producers::resume_point::ResumePoints;
@@ -95,16 +99,17 @@ impl PartitionLog {
         state: OpenState,
     ) -> Result<(PartitionLog, Recovery), StorageError> {
         let log = SegmentedLog::empty(dir, config, files, state.log_start);
-        PartitionLog::load(log, topic, read_topic(dir)?, state)
+        PartitionLog::load(log, topic, read_topic(dir)?, state, &[])
     }
 
     /// As [`PartitionLog::open`], for a log that has not read its directory yet. `found` is the topic in its
-    /// `partition.metadata`.
+    /// `partition.metadata`, and `journaled` are records that a power failure may have taken from it.
     pub(crate) fn load(
         mut log: SegmentedLog,
         topic: TopicId,
         found: Option<TopicId>,
         state: OpenState,
+        journaled: &[Appended],
     ) -> Result<(PartitionLog, Recovery), StorageError> {
         log.may_repair = true;
         let (dir, config) = (&log.dir(), log.config);
@@ -112,7 +117,7 @@ impl PartitionLog {
         if found.is_some_and(|found| found != topic) {
             return Err(mismatch());
         }
-        let (mut log, recovery) = log.load(state)?;
+        let (mut log, recovery) = log.load(state, journaled)?;
         log.load_clean_points().context("read the clean points in", dir)?;
         log.remove_inner_snapshots();
         let is_empty = log.start() == log.end() && recovery.damage.is_none();
@@ -125,14 +130,31 @@ impl PartitionLog {
             let path = dir.join(topic_file::NAME);
             fs::write(&path, topic_file::text(topic)).context("write", &path)?;
         }
-        // An earlier process may have been killed before it synced the file.
         let mut log = PartitionLog::of(log, topic);
-        if config.flushes_before_ack && !state.clean || recovery.damage.is_some() {
-            // Recovery has flushed the segments, but without this file their topic would be unknown.
+        // An earlier process may have been killed before it synced the file, or a truncation.
+        let was_flushed =
+            state.clean && found.is_some() || !is_empty && !log.has_truncation_notes();
+        log.metadata_is_unsynced = !was_flushed || log.log.flushed() < log.log.end();
+        if config.flushes_before_ack && log.metadata_is_unsynced || recovery.damage.is_some() {
+            (log.metadata_is_unsynced, log.log.names_changed) = (true, true);
             let flushed = log.flush_job().run()?;
             log.flushed_up_to(flushed);
         }
         Ok((log, recovery))
+    }
+
+    fn has_truncation_notes(&self) -> bool {
+        !self.log.truncation_notes.is_empty()
+    }
+
+    /// The end of a log that was just opened, if all its files are on disk.
+    pub(crate) fn synced_end(&self) -> Option<Offset> {
+        (!self.metadata_is_unsynced).then(|| self.log.end())
+    }
+
+    /// The segments have all records below on disk. After a power failure the log is scanned from here on.
+    pub fn recovery_point(&self) -> Offset {
+        self.unsynced_start.map_or(self.log.flushed(), flushed_after_restart)
     }
 
     fn of(log: SegmentedLog, topic: TopicId) -> PartitionLog {
@@ -226,7 +248,7 @@ impl PartitionLog {
         self.log.largest_timestamp()
     }
 
-    /// A job that flushes the whole log. Report its result to [`PartitionLog::flushed_up_to`].
+    /// A job that flushes all segments. Report its result to [`PartitionLog::flushed_up_to`]. The flush jobs of a log must run one after the other.
     pub fn flush_job(&mut self) -> FlushJob {
         self.sync_metadata();
         let job = self.log.flush_job();
@@ -385,6 +407,14 @@ impl PartitionLog {
     /// The leader epoch of the record at `offset`.
     pub fn epoch_at(&self, offset: Offset) -> Option<LeaderEpoch> {
         self.log.epoch_at(offset).map(LeaderEpoch)
+    }
+
+    /// The offsets at which this log has no records, or others than a log that ends as `other`. Deleted ones do not count.
+    pub fn lacks(&self, other: EpochEnd) -> Option<Range<Offset>> {
+        let (start, last) = (self.log.start(), other.end.plus(-1));
+        let has_it = last < self.log.end() && self.log.epoch_at(last) == Some(other.epoch);
+        let from = self.log.end_of_epoch(other.epoch).end.min(self.log.end()).min(last).max(start);
+        (last >= start && !has_it && !self.has_holes()).then_some(from..other.end)
     }
 
     pub fn set_config(&mut self, config: LogConfig) {

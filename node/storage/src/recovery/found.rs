@@ -68,6 +68,8 @@ pub struct Recovery {
     pub scanned_bytes: u64,
     /// The bytes that were removed because of an incomplete write.
     pub truncated_bytes: u64,
+    /// The bytes that only the journal had.
+    pub replayed_bytes: u64,
     pub indexes_rebuilt: u32,
     pub epochs_rebuilt: bool,
     /// Where the first scan of a segment began that found a transaction's marker.

@@ -18,6 +18,7 @@ use kraft_model::Offset;
 use crate::disk::open_files::{DAMAGED, FileKind, OpenFiles};
 use crate::error::{Context, StorageError, is_damage};
 use crate::fs::{self, File};
+use crate::journal::Appended;
 use crate::log::{LogConfig, SegmentedLog};
 use crate::segment::compaction_marker::CompactionMarker;
 use crate::segment::index;
@@ -43,11 +44,23 @@ impl SegmentedLog {
         files: Arc<OpenFiles>,
         state: OpenState,
     ) -> Result<(SegmentedLog, Recovery), StorageError> {
-        SegmentedLog::empty(dir, config, files, state.log_start).load(state)
+        let log = SegmentedLog::empty(dir, config, files, state.log_start);
+        let (mut log, recovery) = log.load(state, &[])?;
+        if config.flushes_before_ack || recovery.damage.is_some() {
+            log.names_changed = true;
+            let flushed = log.flush_job().run()?;
+            log.flushed_up_to(flushed);
+        }
+        Ok((log, recovery))
     }
 
-    /// As [`SegmentedLog::open`], for a log that has not read its directory yet.
-    pub(crate) fn load(self, state: OpenState) -> Result<(SegmentedLog, Recovery), StorageError> {
+    /// As [`SegmentedLog::open`], for a log that has not read its directory yet, and without a flush. `journaled` are the records
+    /// that a power failure may have taken from its segments.
+    pub(crate) fn load(
+        self,
+        state: OpenState,
+        journaled: &[Appended],
+    ) -> Result<(SegmentedLog, Recovery), StorageError> {
         let (dir, mut log) = (&self.dir(), self);
         let (names, mut state) = log.recover_names(state)?;
         let Names { mut bases, damaged: set_aside, snapshots, has_aborted, indexed, .. } = names;
@@ -89,6 +102,7 @@ impl SegmentedLog {
         {
             log.roll();
         }
+        log.replay(journaled, &mut recovery)?;
         if has_aborted || recovery.with_markers.is_some() {
             recovery.indexes_rebuilt += log.load_aborted(recovery.with_markers)?;
         }
@@ -101,15 +115,29 @@ impl SegmentedLog {
         log.flushed = log.flushed.max(log.start);
         // A killed process may not have synced the names of its segments, and the next flush counts for them.
         log.names_changed |= !is_whole;
-        if log.config.flushes_before_ack || recovery.damage.is_some() {
-            log.names_changed = true;
-            let flushed = log.flush_job().run()?;
-            log.flushed_up_to(flushed);
-        }
         // The scan has dealt with it.
         log.home.first_corrupt.take();
         recovery.high_watermark = state.high_watermark.min(log.end());
         Ok((log, recovery))
+    }
+
+    /// Appends those of the journal's records that continue the log.
+    fn replay(
+        &mut self,
+        journaled: &[Appended],
+        recovery: &mut Recovery,
+    ) -> Result<(), StorageError> {
+        for appended in journaled {
+            let Some(records) = appended.continuing(self.end(), self.last_epoch()) else {
+                continue;
+            };
+            if records.batches().any(|(_, batch)| batch.marker.is_some()) {
+                recovery.with_markers.get_or_insert(self.active.base);
+            }
+            self.append(&records);
+            recovery.replayed_bytes += records.bytes.len() as u64;
+        }
+        self.take_failure().map_or(Ok(()), Err)
     }
 }
 

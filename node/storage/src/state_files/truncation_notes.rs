@@ -66,6 +66,13 @@ pub(crate) fn has_truncation_notes(dir: &Path) -> bool {
     fs::list(dir).unwrap_or_default().iter().any(|path| path.to_string_lossy().ends_with(SUFFIX))
 }
 
+/// Whether the log in `dir` has taken the place of another one, or has begun again at 0.
+pub(crate) fn has_replaced_log(dir: &Path) -> bool {
+    let paths = fs::list(dir).unwrap_or_default();
+    let names = paths.iter().filter_map(|path| path.file_name()?.to_str());
+    names.filter_map(TruncationNote::parse).any(|note| note == TruncationNote::ALL)
+}
+
 /// Deletes such files after new checkpoints were written.
 #[derive(Debug)]
 pub(crate) struct DeleteTruncationNotes {

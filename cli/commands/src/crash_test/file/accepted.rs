@@ -1,9 +1,11 @@
 //! The file has a table `[[accepted]]` for each known finding. `--accept` rewrites these tables, and
 //! leaves all else as it is, also the comments above those that stay.
 
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use kraft_crash::{Acceptance, Scenario};
+use kraft_local::stored;
 use kraft_output::{Context, Failure};
 use serde::de::DeserializeOwned;
 use toml_edit::{Array, ArrayOfTables, Item, Table, value};
@@ -121,10 +123,7 @@ pub(in crate::crash_test) fn write(path: &Path, accepted: &[Acceptance]) -> Resu
     // A signal or a full disk must not leave half of the user's file.
     let replace = || {
         let path = path.canonicalize()?;
-        let new = path.with_extension("toml.new");
-        std::fs::write(&new, text)?;
-        std::fs::set_permissions(&new, path.metadata()?.permissions())?;
-        std::fs::rename(new, path)
+        stored::write(&path, text.as_bytes(), path.metadata()?.mode())
     };
     replace().doing(|| format!("cannot write '{}'", path.display()))
 }

@@ -70,7 +70,7 @@ impl Decision<'_> {
             (None, (_, ..=-2 | 0)) => return Err(InvalidReplicationFactor),
             (None, (_, factor)) => {
                 unless(count == 0, InvalidPartitions)?;
-                let default = self.defaults.default_replication_factor;
+                let default = self.defaults.default_replication_factor.expect("each model has one");
                 let factor = if factor == -1 { default } else { factor } as usize;
                 (factor, self.placed(id, 0..count as i32, factor)?)
             }

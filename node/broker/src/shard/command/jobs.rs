@@ -9,11 +9,11 @@ use tokio::sync::OwnedSemaphorePermit;
 use crate::shard::dependencies::DiskFailure;
 
 /// The result of one log's flush.
-pub(crate) struct FlushedLog {
+pub(crate) struct FlushedLog<T = Flushed> {
     pub id: TopicPartition,
     /// The log's number. The partition may have another log now.
     pub log: u64,
-    pub result: Result<Flushed, DiskFailure>,
+    pub result: Result<T, DiskFailure>,
 }
 
 /// The result of a job that compacts a log.

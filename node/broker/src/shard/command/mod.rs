@@ -19,6 +19,7 @@ use kraft_model::transaction::Producer;
 use kraft_model::{ErrorCode, LeaderEpoch, NodeId, Offset, TopicId, TopicPartition};
 use kraft_peer::{CleanPoint, FetchedPartition, Repair};
 use kraft_records::Records;
+use kraft_storage::Committed;
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
@@ -122,11 +123,15 @@ pub(crate) enum ReplicationCommand {
 }
 
 pub(crate) enum UpkeepCommand {
-    /// `named` has the reason if the names of new partitions could not be flushed.
+    /// A commit of the journal has ended for these logs.
+    Committed(Vec<FlushedLog<Committed>>),
+    /// The group with this number has synced its logs' segments.
     Flushed {
+        number: u64,
         group: Vec<FlushedLog>,
-        named: Option<DiskFailure>,
     },
+    /// A journal has gone on to its other file.
+    JournalTurned,
     DeleteRecords(Asked<i64, Offset>),
     /// How far another broker has compacted its logs.
     CleanPoints {

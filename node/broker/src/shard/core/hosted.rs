@@ -1,5 +1,6 @@
 //! A partition of a shard.
 
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
@@ -33,6 +34,8 @@ pub(crate) struct HostedReplica {
     /// When this replica last gave up its leadership because of a full disk.
     pub resigned_for_full_disk: Option<(LeaderEpoch, Instant)>,
     pub commit_wait: CommitWait,
+    /// The end of committed records that the log lacked after a power failure.
+    pub missing: Option<EpochEnd>,
 }
 
 /// The result of a consumer's fetch from one partition. `plan` reads the records.
@@ -64,6 +67,12 @@ impl HostedReplica {
 
     pub(crate) fn end(&self) -> Offset {
         self.log.end()
+    }
+
+    /// The committed records that a power failure has taken from the partition. A member of the ISR has all that are left.
+    pub(crate) fn lost_records(&self, me: NodeId) -> Option<Range<Offset>> {
+        let is_in_sync = self.partition.leader.is_some() && self.partition.isr.contains(&me);
+        self.log.lacks(self.missing.filter(|_| is_in_sync)?)
     }
 
     /// The offsets for the checkpoints.

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use kraft_config::FlushPolicy;
 use kraft_model::replica::{Event, Replica, Start, View};
 use kraft_model::{Offset, Shipped, TopicPartition};
 use kraft_storage::{FoundLog, LogManager, OpenError, Stray};
@@ -114,15 +113,14 @@ impl Core {
                     self.disks.create_avoiding(&topic, id, metadata, settings.log, is_full)?;
                 // Otherwise the next metadata for this shard no longer contains the partition, or the replica is offline.
                 let Some(found) = created else { return Ok(()) };
-                self.notify(Notice::Created(found.log.dir()));
                 // D1: a replica whose log is missing after a power failure is not eligible, even if it had no records.
-                if self.config.flush == FlushPolicy::BeforeAck {
+                if settings.log.flushes_before_ack {
                     self.notify(Notice::WantsFlush(id));
                 }
                 found
             }
         };
-        let FoundLog { mut log, high_watermark, producers, ending, directory, .. } = found;
+        let FoundLog { mut log, high_watermark, producers, ending, directory, missing, .. } = found;
         self.outside.aging.date_records(id, &mut log);
         if let Some(partition) = self.image.partition(id)
             && let Some(at) = log.doubt_epoch_above(partition.leader_epoch, high_watermark)
@@ -155,6 +153,7 @@ impl Core {
             last_sent: (Offset::ZERO, 0),
             resigned_for_full_disk: None,
             commit_wait: Default::default(),
+            missing,
         };
         self.slots.insert(id, slot);
         shift(&self.metrics.replicas, false, true);

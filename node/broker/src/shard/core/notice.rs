@@ -1,7 +1,6 @@
 //! How the parts of a shard learn what the core and other parts have done.
 
 use std::ops::Range;
-use std::path::PathBuf;
 
 use kraft_model::metadata::{IsrProposal, LogReport};
 use kraft_model::replica::{Acks, Appended, FetchOutcome, FetchPosition, RequestId};
@@ -16,8 +15,6 @@ pub(crate) enum Notice {
     Applied(TopicPartition),
     /// A slice of new metadata was applied.
     MetadataApplied,
-    /// A new log has got this directory.
-    Created(PathBuf),
     /// The replica was removed. A new one may have taken its place already.
     Removed(TopicPartition),
     /// The replica's disk has failed, so it takes no more steps.

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use kraft_base::limits::INDEX_INTERVAL;
+use kraft_config::NodeConfig;
 use kraft_config::effective::Effective;
-use kraft_config::{FlushPolicy, NodeConfig};
 use kraft_model::NodeId;
 use kraft_model::cleaner::CleaningPolicy;
 use kraft_model::collect::CollectByInsert;
@@ -37,11 +37,13 @@ impl Settings {
     /// controller uses too, such as `min.insync.replicas`, are in the view.
     pub(crate) fn of(topic: &str, image: &Image, config: &NodeConfig) -> Settings {
         let effective = Effective { image, config };
-        Settings::read(config.flush, |name| effective.topic_value(topic, name))
+        Settings::read(effective.flushes_before_ack(topic), |name| {
+            effective.topic_value(topic, name)
+        })
     }
 
     /// Reads the settings. `text` returns the value of a key.
-    fn read(flush: FlushPolicy, text: impl Fn(&'static str) -> String) -> Settings {
+    fn read(flushes_before_ack: bool, text: impl Fn(&'static str) -> String) -> Settings {
         let number = |name, default: i64| text(name).parse::<i64>().unwrap_or(default);
         let standard = LogConfig::default();
         let is_mirror = !text(MIRROR_SOURCE.name).is_empty();
@@ -72,7 +74,7 @@ impl Settings {
                     "message.timestamp.after.max.ms",
                     standard.timestamp_after_max_ms,
                 ),
-                flushes_before_ack: flush == FlushPolicy::BeforeAck,
+                flushes_before_ack,
             },
             max_message_bytes: number("max.message.bytes", 1_048_588).max(0) as usize,
             log_append_time: text("message.timestamp.type") == "LogAppendTime",
@@ -152,15 +154,35 @@ mod tests {
         assert_eq!(kept(&image), 70);
     }
 
+    #[test]
+    fn under_page_cache_a_topic_is_flushed_if_a_key_asks_for_it_or_it_gives_out_ids() {
+        let home = tempfile::tempdir().expect("a directory for the test");
+        let flushes = |topic, image: &Image, given: &[(&str, &str)]| {
+            let config =
+                NodeConfig::on_loopback(NodeId(1), home.path(), given).expect("it is valid");
+            Settings::of(topic, image, &config).log.flushes_before_ack
+        };
+        let (mut image, page_cache) = (Image::default(), ("log.flush", "page-cache"));
+        assert!(flushes("t", &image, &[]), "by default");
+        assert!(!flushes("t", &image, &[page_cache]));
+        assert!(flushes("_schemas", &image, &[page_cache]));
+        assert!(flushes("__transaction_state", &image, &[page_cache]));
+        assert!(flushes("t", &image, &[page_cache, ("log.flush.interval.messages", "1")]));
+        assert!(flushes("t", &image, &[page_cache, ("log.flush.interval.ms", "1000")]));
+        with(&mut image, ResourceKind::Topic, "t", "flush.messages", "1");
+        assert!(flushes("t", &image, &[page_cache]) && !flushes("u", &image, &[page_cache]));
+    }
+
     /// Each key of a topic is read here or by the controller, or is documented as without effect.
     #[test]
     fn every_topic_key_is_read_or_has_no_effect() {
         let asked = RefCell::new(BTreeSet::from([MIN_INSYNC_REPLICAS]));
+        asked.borrow_mut().extend(kraft_config::effective::FLUSH_INTERVALS);
         let ask = |name| {
             asked.borrow_mut().insert(name);
             String::new()
         };
-        Settings::read(FlushPolicy::PageCache, ask);
+        Settings::read(false, ask);
         TopicRules::read(ask);
         let used = TOPIC_KEYS
             .iter()
@@ -176,7 +198,7 @@ mod tests {
 
     #[test]
     fn no_configuration_leaves_a_segment_without_an_index() {
-        let settings = Settings::read(FlushPolicy::PageCache, |_| i32::MAX.to_string());
+        let settings = Settings::read(false, |_| i32::MAX.to_string());
         assert_eq!(i64::from(settings.log.index_interval_bytes), INDEX_INTERVAL);
     }
 
@@ -188,7 +210,7 @@ mod tests {
                 "mirror.source" => String::new(),
                 _ => "1000".to_owned(),
             };
-            Settings::read(FlushPolicy::PageCache, text).log.retention_ms
+            Settings::read(false, text).log.retention_ms
         };
         assert_eq!(["delete", "compact,delete", "compact", ""].map(kept), [1000, 1000, -1, -1]);
     }

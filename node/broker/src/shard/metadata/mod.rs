@@ -11,7 +11,6 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use kraft_base::limits::SLICE_PAUSE;
-use kraft_config::FlushPolicy;
 use kraft_model::collect::CollectByInsert;
 use kraft_model::{TopicId, TopicPartition};
 use kraft_storage::{FoundLog, Stray};
@@ -182,13 +181,13 @@ impl Metadata {
     fn changed_partition(&mut self, core: &Core, id: TopicPartition) -> Option<ChangedPartition> {
         let min_isr = core.config.topic_defaults.get("min.insync.replicas");
         let min_isr = min_isr.and_then(|value| value.trim().parse().ok()).unwrap_or(1);
-        let flush_before_ack = core.config.flush == FlushPolicy::BeforeAck;
-        let view = Box::new(core.image.replica_view(id, min_isr, flush_before_ack)?);
         let topic = Arc::clone(&core.image.topic(id.topic)?.name);
         self.backlog.settings.take_if(|(of, _)| *of != id.topic);
         let (_, settings) = self.backlog.settings.get_or_insert_with(|| {
             (id.topic, Arc::new(Settings::of(&topic, &core.image, &core.config)))
         });
+        let view =
+            Box::new(core.image.replica_view(id, min_isr, settings.log.flushes_before_ack)?);
         Some(ChangedPartition { id, topic, settings: Arc::clone(settings), view })
     }
 }

@@ -12,16 +12,18 @@ mod transactions;
 
 use std::collections::HashMap;
 use std::future::Future;
+use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use kraft_base::cluster_clock::ClusterClock;
+use kraft_base::ledger::Ledger;
 use kraft_base::limits::{FILE_RANGES, SEARCHES, UNPROVED_FRAME};
 use kraft_base::trace::{Recorder, TraceError};
 use kraft_config::NodeConfig;
 use kraft_model::metadata::{Image, Inventory};
 use kraft_model::time::Time;
-use kraft_model::{BrokerEpoch, NodeId, Offset, Shipped, TopicPartition};
+use kraft_model::{BrokerEpoch, EpochEnd, NodeId, Offset, Shipped, TopicPartition};
 use kraft_peer::cbor;
 use kraft_storage::{DirectoryState, FoundLog, LogManager, OpenError};
 use tokio::sync::{Semaphore, oneshot};
@@ -107,7 +109,10 @@ impl Partitions {
     ) -> Result<Partitions, StartError> {
         let ShardThreads { threads, shards, pool, router } = threads;
         let count = shards.len();
-        let disks = Arc::new(LogManager::new(directories, config.open_files, background)?);
+        let has_lost_cache = directories.iter().any(|directory| !directory.is_intact);
+        let ledger = outside.faults.ledger_dir().filter(|_| has_lost_cache).map(Path::to_owned);
+        let disks = LogManager::new(directories, config.open_files, background)?;
+        let disks = Arc::new(disks.with_journal_bytes(config.journal_bytes));
         let (broker, metadata) = (outside.broker, config.metadata_log_dir.clone());
         let survivor =
             Survivor { broker, disks: Arc::clone(&disks), shards: shards.clone(), metadata };
@@ -116,6 +121,7 @@ impl Partitions {
         let settings = Settings::of("", &Image::default(), &config);
         let open = move || {
             let mut opened = opening.open_all(settings.log, count)?;
+            ledger.inspect(|dir| expect_acknowledged(dir, &mut opened.logs));
             let found = by_shard_of(std::mem::take(&mut opened.logs), count);
             Ok::<_, OpenError>((opened, found))
         };
@@ -236,7 +242,7 @@ impl Partitions {
         self.0.has_skipped.store(true, Ordering::Release);
     }
 
-    /// The orderly stop: flushes all logs. The stop is clean if they are on disk afterwards.
+    /// The orderly stop: flushes all logs, and empties the journals. The stop is clean if they are on disk afterwards.
     pub async fn shutdown(&self) -> Durability {
         let mut stopped = Vec::new();
         for shard in &self.0.shards {
@@ -248,12 +254,33 @@ impl Partitions {
         for is_done in stopped {
             durability.lower_to(is_done.await.unwrap_or(Durability::Unknown));
         }
-        durability
+        if durability != Durability::OnDisk {
+            return durability;
+        }
+        let disks = Arc::clone(&self.0.disks);
+        let close = move || {
+            let closed = disks.close_journals();
+            let closed =
+                closed.inspect_err(|error| tracing::error!(%error, "cannot empty a journal"));
+            Durability::of(&closed.map_err(|error| DiskFailure::from(&error)))
+        };
+        kraft_platform::spawn_blocking(close).await.unwrap_or(Durability::Unknown)
     }
 
     /// The shard of the partition, which is also the number of its thread.
     pub(crate) fn shard_of(&self, id: TopicPartition) -> usize {
         shard_of(id, self.0.shards.len())
+    }
+}
+
+/// The ledger of a local cluster also knows the records that were committed after the last checkpoint.
+fn expect_acknowledged(ledger: &Path, logs: &mut [(TopicPartition, FoundLog)]) {
+    // `--verify` reports a ledger that cannot be read.
+    let ledger = Ledger::read(ledger).unwrap_or_default();
+    for (id, log) in logs {
+        if let Some(last) = ledger.owed(*id).iter().filter(|span| span.is_certain()).last() {
+            log.expect(EpochEnd { epoch: last.epoch, end: last.to });
+        }
     }
 }
 

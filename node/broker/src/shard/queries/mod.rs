@@ -82,6 +82,9 @@ fn troubles(core: &Core) -> Vec<Trouble> {
     for (&id, slot) in core.slots.iter().filter(|(_, slot)| !slot.is_offline) {
         let holes = slot.log.holes().into_iter().take(HOLES_OF_A_LOG);
         found.extend(holes.map(|hole| Trouble::Damaged { id, from: hole.from, to: hole.to }));
+        if let Some(lost) = slot.lost_records(core.me()) {
+            found.push(Trouble::Lost { id, from: lost.start, to: lost.end });
+        }
         if slot.settings.is_mirror && slot.replica.is_leader() {
             found.push(Trouble::Loading(id));
         }

@@ -1,159 +1,140 @@
-//! Flushes logs in groups. While one group is flushed, the next one is collected.
+//! Flushes logs: by a commit of the journal if that has their records, and otherwise by syncing their segments.
+//!
+//! One commit runs at a time, and the next one is collected meanwhile. `segment_syncs` has the other way.
 
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-use std::ops::Bound;
-use std::path::{Path, PathBuf};
+use std::collections::BTreeSet;
 
 use kraft_model::TopicPartition;
 use kraft_model::log::Log;
 use kraft_model::replica::Event;
-use kraft_storage::{FlushJob, PartitionLog, sync_names};
+use kraft_storage::{CommitJob, Committed, PartitionLog};
 use tokio::task::JoinHandle;
 
 use super::Upkeep;
+use super::segment_syncs::{Extent, SegmentSyncs, Urgency};
 use crate::shard::command::{Command, FlushedLog, UpkeepCommand};
 use crate::shard::core::Core;
 use crate::shard::dependencies::DiskFailure;
 use crate::shard::durability::Durability;
 
-/// The logs that wait for a flush. A job keeps files open, so it is made only when its log has its turn.
 #[derive(Default)]
 pub(super) struct Flushes {
-    wanted: BTreeMap<TopicPartition, Extent>,
-    /// The log that had the last turn.
-    last: TopicPartition,
-    /// New partitions whose directory names are not flushed yet.
-    created: Vec<PathBuf>,
-    /// The present group.
-    running: Option<JoinHandle<Durability>>,
+    /// The logs that wait for the next commit.
+    uncommitted: BTreeSet<TopicPartition>,
+    commit: Option<Running>,
+    pub segments: SegmentSyncs,
     /// The consequence of the worst failure so far.
     durability: Durability,
 }
 
-/// The part of a log to flush.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Extent {
-    FullSegments,
-    Everything,
+/// A commit whose result has not been handled yet.
+enum Running {
+    OnThread(JoinHandle<Durability>),
+    /// It had nothing to wait for.
+    Over,
 }
 
 impl Flushes {
-    pub(super) fn want(&mut self, id: TopicPartition) {
-        self.wanted.insert(id, Extent::Everything);
+    /// An acknowledgement waits for this log.
+    pub(super) fn want(&mut self, id: TopicPartition, log: &PartitionLog) {
+        match log.is_in_journal() {
+            true => drop(self.uncommitted.insert(id)),
+            false => self.segments.want(id, Urgency::Awaited, Extent::Everything),
+        }
     }
 
     pub(super) fn want_full_segments(&mut self, id: TopicPartition, log: &PartitionLog) {
         if log.has_unflushed_segments() {
-            self.wanted.entry(id).or_insert(Extent::FullSegments);
+            self.segments.want(id, Urgency::Background, Extent::FullSegments);
         }
     }
 
-    pub(super) fn created(&mut self, directory: &Path) {
-        self.created.push(directory.to_owned());
-    }
-
-    /// Takes out the log after the previous one, so that each log has its turn even if the first ones
-    /// are wanted again at once.
-    fn next_turn(&mut self) -> Option<(TopicPartition, Extent)> {
-        let mut after = self.wanted.range((Bound::Excluded(self.last), Bound::Unbounded));
-        self.last = *after.next().or(self.wanted.first_key_value())?.0;
-        self.wanted.remove_entry(&self.last)
-    }
-
-    fn is_empty(&self) -> bool {
-        self.wanted.is_empty() && self.created.is_empty()
-    }
-
     pub(super) fn forget(&mut self, id: TopicPartition) {
-        self.wanted.remove(&id);
+        self.uncommitted.remove(&id);
+        self.segments.forget(id);
     }
 
     pub(super) fn failed(&mut self, consequence: Durability) {
         self.durability.lower_to(consequence);
     }
 
-    /// Waits for the present group, and syncs the names of new logs. Returns the worst result of all flushes.
+    /// Waits for the running jobs. Returns the worst result of all flushes.
     pub(super) async fn end(self) -> Durability {
-        let Flushes { running, created, mut durability, .. } = self;
-        // A job that has panicked has not flushed.
-        if let Some(group) = running {
-            durability.lower_to(group.await.unwrap_or(Durability::Unknown));
+        let Flushes { commit, segments, mut durability, .. } = self;
+        let mut threads = segments.into_threads();
+        if let Some(Running::OnThread(thread)) = commit {
+            threads.push(thread);
         }
-        let name = move || Durability::of(&sync_names(&created).map_err(DiskFailure::from));
-        durability.max(kraft_platform::spawn_blocking(name).await.unwrap_or(Durability::Unknown))
+        for thread in threads {
+            // A job that has panicked has not flushed.
+            durability.lower_to(thread.await.unwrap_or(Durability::Unknown));
+        }
+        durability
     }
 }
 
 impl Upkeep {
-    /// Flushes the next group on a thread that may wait for the disk.
+    /// Starts the next jobs on threads that may wait for the disk.
     pub(crate) fn start_flush(&mut self, core: &mut Core) {
-        if self.flushes.running.is_some() || self.flushes.is_empty() {
-            return;
+        if self.flushes.commit.is_none() && !self.flushes.uncommitted.is_empty() {
+            self.start_commit(core);
         }
-        let created = std::mem::take(&mut self.flushes.created);
-        let (jobs, handle) = (self.next_group(core), core.handle.clone());
-        self.flushes.running = Some(kraft_platform::spawn_blocking(move || {
-            // Names first: without its directory's name, a log is not found after a power failure.
-            let named = sync_names(&created).map_err(DiskFailure::from);
-            let run = |(id, log, job): (_, _, FlushJob)| {
-                let result = named.clone().and_then(|()| Ok(job.run()?));
-                FlushedLog { id, log, result }
-            };
-            let flushed: Vec<_> = jobs.into_iter().map(run).collect();
-            let results = flushed.iter().map(|log| Durability::of(&log.result));
-            let worst = results.fold(Durability::of(&named), Durability::max);
-            handle.deliver(Command::Upkeep(UpkeepCommand::Flushed {
-                group: flushed,
-                named: named.err(),
-            }));
-            worst
-        }));
+        self.flushes.segments.start(core);
     }
 
-    /// The jobs of the logs that have their turn, each with its log's number. The groups of all shards
-    /// together keep about half of `open.files` open.
-    fn next_group(&mut self, core: &mut Core) -> Vec<(TopicPartition, u64, FlushJob)> {
-        let most = core.config.open_files.div_ceil(2 * core.outside.router.shards.len());
-        let (mut jobs, mut files) = (Vec::new(), 0);
-        let mut unfinished = Vec::new();
-        while files < most
-            && let Some((id, extent)) = self.flushes.next_turn()
-        {
-            let Some(slot) = core.slots.get_mut(&id) else { continue };
-            let job = match extent {
-                Extent::FullSegments => slot.log.sealed_flush_job(),
-                Extent::Everything if slot.log.has_flush_backlog() => {
-                    unfinished.push(id);
-                    slot.log.sealed_flush_job()
-                }
-                Extent::Everything => Some(slot.log.flush_job()),
-            };
-            if let Some(job) = job {
-                files += job.open_files();
-                jobs.push((id, slot.log.number(), job));
+    fn start_commit(&mut self, core: &Core) {
+        let mut jobs = Vec::with_capacity(self.flushes.uncommitted.len());
+        for id in std::mem::take(&mut self.flushes.uncommitted) {
+            let Some(slot) = core.slots.get(&id) else { continue };
+            match slot.log.commit_job() {
+                Some(job) => jobs.push((id, slot.log.number(), job)),
+                None => self.flushes.want(id, &slot.log),
             }
         }
-        unfinished.into_iter().for_each(|id| self.flushes.want(id));
-        jobs
+        let (is_done, handle) = (jobs.iter().all(|(.., job)| job.is_done()), core.handle.clone());
+        let commit = move || {
+            let run = |(id, log, job): (_, _, CommitJob)| FlushedLog {
+                id,
+                log,
+                result: job.run().map_err(DiskFailure::from),
+            };
+            let group: Vec<_> = jobs.into_iter().map(run).collect();
+            let worst = Durability::of_group(&group);
+            handle.deliver(Command::Upkeep(UpkeepCommand::Committed(group)));
+            worst
+        };
+        self.flushes.commit = Some(if is_done {
+            commit();
+            Running::Over
+        } else {
+            Running::OnThread(kraft_platform::spawn_blocking(commit))
+        });
     }
 
-    pub(super) fn flushed(
-        &mut self,
-        core: &mut Core,
-        group: Vec<FlushedLog>,
-        unnamed: Option<DiskFailure>,
-    ) {
-        self.flushes.running = None;
-        if let Some(failure) = unnamed {
-            self.flushes.failed(Durability::after(&failure));
-            core.disks.paths().for_each(|path| core.outside.broker.storage_failed(path, &failure));
-        }
+    pub(super) fn committed(&mut self, core: &mut Core, group: Vec<FlushedLog<Committed>>) {
+        self.flushes.commit = None;
         for FlushedLog { id, log, result } in group {
-            // If the partition was removed and added again, it has another log, and this result
-            // does not count.
+            // If the partition was removed and added again, it has another log, and this result does not count.
+            let slot = core.slots.get_mut(&id).filter(|slot| slot.log.number() == log);
+            let Some(slot) = slot else { continue };
+            match result.map(|committed| slot.log.committed(committed)) {
+                Ok(true) => {
+                    let to = slot.log.flushed();
+                    core.step(id, Event::Flushed(to));
+                }
+                Ok(false) => self.flushes.want(id, &slot.log),
+                Err(failure) => core.fail(id, &failure),
+            }
+        }
+        announce_journal_turn(core);
+    }
+
+    pub(super) fn flushed(&mut self, core: &mut Core, number: u64, group: Vec<FlushedLog>) {
+        let awaited = self.flushes.segments.ended(number);
+        for FlushedLog { id, log, result } in group {
             let slot = core.slots.get_mut(&id).filter(|slot| slot.log.number() == log);
             let Some(slot) = slot else { continue };
             match result {
@@ -170,6 +151,30 @@ impl Upkeep {
                 }
                 Err(failure) => core.fail(id, &failure),
             }
+        }
+        // The journal may have what these logs have got in the meantime.
+        for id in awaited {
+            if let Some(slot) = core.slots.get(&id).filter(|slot| !slot.is_offline) {
+                self.flushes.want(id, &slot.log);
+            }
+        }
+        announce_journal_turn(core);
+    }
+
+    /// Syncs the segments of the logs that keep a journal from using its earlier file again.
+    pub(super) fn free_journal(&mut self, core: &Core) {
+        let slots = core.slots.iter();
+        for (id, _) in slots.filter(|(_, slot)| !slot.is_offline && slot.log.holds_up_journal()) {
+            self.flushes.segments.want(*id, Urgency::Background, Extent::Everything);
+        }
+    }
+}
+
+/// All shards share a journal, and an idle one would not notice.
+fn announce_journal_turn(core: &Core) {
+    if core.disks.take_journal_turn() {
+        for shard in &core.outside.router.shards {
+            shard.deliver(Command::Upkeep(UpkeepCommand::JournalTurned));
         }
     }
 }

@@ -70,8 +70,7 @@ impl Upkeep {
             let clean = slot.log.clean_point();
             let compacts = core.live.cleaner.threads > 0
                 && slot.settings.cleaning.is_some_and(|it| forced.is_of_topic || is_ever_due(it));
-            let is_unflushed =
-                compacts && kraft_model::log::Log::flushed(&slot.log) < end.min(slot.end());
+            let is_unflushed = compacts && slot.log.recovery_point() < end.min(slot.end());
             if before.is_none()
                 && (is_unflushed
                     || !is_overdue && self.waits_for_others(core, id, slot, end, compacts))

@@ -5,6 +5,7 @@ mod deletions;
 mod flush;
 mod forced;
 mod retention;
+mod segment_syncs;
 mod stop;
 mod trim;
 
@@ -61,7 +62,9 @@ impl Upkeep {
 
     pub(crate) fn handle(&mut self, core: &mut Core, command: UpkeepCommand) {
         match command {
-            UpkeepCommand::Flushed { group, named } => self.flushed(core, group, named),
+            UpkeepCommand::Committed(group) => self.committed(core, group),
+            UpkeepCommand::Flushed { number, group } => self.flushed(core, number, group),
+            UpkeepCommand::JournalTurned => self.free_journal(core),
             UpkeepCommand::DeleteRecords(question) => self.delete_records(core, question),
             UpkeepCommand::CleanPoints { peer, points } => {
                 self.note_clean_points(core, peer, &points)
@@ -76,8 +79,9 @@ impl Upkeep {
     pub(crate) fn notice(&mut self, core: &Core, notice: &Notice) {
         match *notice {
             Notice::Changed(id) | Notice::WantsCheckpoint(id) => _ = self.unsaved.insert(id),
-            Notice::WantsFlush(id) => self.flushes.want(id),
-            Notice::Created(ref directory) => self.flushes.created(directory),
+            Notice::WantsFlush(id) => {
+                core.slots.get(&id).inspect(|slot| self.flushes.want(id, &slot.log));
+            }
             Notice::Applied(id)
                 if core.slots.get(&id).is_some_and(|slot| slot.settings.cleaning.is_some()) =>
             {

@@ -2,7 +2,7 @@
 
 use super::counting::count;
 use super::*;
-use crate::limits::{JOURNAL_FROM_LOGS, JOURNAL_LINES_PER_LOG};
+use crate::limits::{CHANGE_LOG_FROM_LOGS, CHANGE_LOG_LINES_PER_LOG};
 
 /// A process whose last log has six records. Only the journal says so.
 fn many(home: &Path) -> (LogManager, Vec<FoundLog>) {
@@ -21,7 +21,7 @@ fn many(home: &Path) -> (LogManager, Vec<FoundLog>) {
     (disks, logs)
 }
 
-const LAST: u64 = JOURNAL_FROM_LOGS as u64;
+const LAST: u64 = CHANGE_LOG_FROM_LOGS as u64;
 
 fn grow(logs: &mut [FoundLog], topic: u64) -> Mark {
     let found = &mut logs[topic as usize];
@@ -54,7 +54,7 @@ fn a_checkpoint_writes_only_what_has_changed_and_still_shows_a_loss() {
 fn no_single_damaged_file_loses_a_change() {
     let home = tempfile::tempdir().expect("a temporary directory");
     many(home.path());
-    let own = journal::NAMES.into_iter().chain([checked_offsets::NAME]);
+    let own = changes::NAMES.into_iter().chain([checked_offsets::NAME]);
     for name in
         own.chain([Checkpoint::HighWatermark, Checkpoint::RecoveryPoint].map(Checkpoint::file_name))
     {
@@ -72,7 +72,7 @@ fn no_single_damaged_file_loses_a_change() {
 fn the_journal_from_before_a_truncation_does_not_count() {
     let home = tempfile::tempdir().expect("a temporary directory");
     let (disks, mut logs) = many(home.path());
-    let path = home.path().join(journal::NAMES[0]);
+    let path = home.path().join(changes::NAMES[0]);
     let (old, last) = (fs::read(&path).expect("a journal"), &mut logs[LAST as usize]);
     last.log.truncate(Offset(2));
     last.high_watermark = Offset(2);
@@ -88,7 +88,7 @@ fn the_journal_ends_when_it_is_long_when_a_file_is_missing_and_at_a_stop() {
     let (disks, mut logs) = many(home.path());
     let kafkas =
         || Checkpoint::HighWatermark.read(home.path()).expect("a file").into_values().max();
-    for _ in 0..JOURNAL_LINES_PER_LOG {
+    for _ in 0..CHANGE_LOG_LINES_PER_LOG {
         assert_eq!(kafkas(), Some(Offset(0)));
         disks
             .checkpoint((0..LAST).map(|partition| grow(&mut logs, partition)).collect())

@@ -8,7 +8,7 @@ use kraft_model::{NodeId, Offset};
 use kraft_storage::Checkpoint;
 
 use super::*;
-use crate::shard::command::{Command, UpkeepCommand};
+use crate::shard::command::Command;
 use crate::shard::testing::{ID, batch, core, create, reopened};
 use crate::shard::upkeep::testing::upkeep;
 
@@ -37,7 +37,7 @@ async fn a_stop_during_a_flush_is_clean_if_the_flush_succeeds() {
     let (mut core, _commands) = core(home.path());
     let mut upkeep = upkeep(&core);
     create(&mut core).log.append(batch(0, 1, &[b"a"]));
-    upkeep.flushes.want(ID);
+    upkeep.flushes.want(ID, &core.slots[&ID].log);
     upkeep.start_flush(&mut core);
     assert_eq!(stop(upkeep, &mut core, HashMap::new()).await, Durability::OnDisk);
     assert_eq!(recovery_point(home.path()), Some(Offset(1)));
@@ -99,15 +99,24 @@ async fn a_stop_is_not_clean_if_a_flush_has_failed_or_is_about_to() {
         let home = tempfile::tempdir().expect("a directory for the test");
         let (mut core, mut commands) = core(home.path());
         let mut upkeep = upkeep(&core);
-        upkeep.flushes.created(&home.path().join("nowhere/t-0"));
+        create(&mut core);
+        upkeep.flushes.want(ID, &core.slots[&ID].log);
+        // The name of the new log cannot be synced. The log itself is gone when the stop begins.
+        let away = home.path().with_extension("away");
+        std::fs::rename(home.path(), &away).expect("it is renamed");
         upkeep.start_flush(&mut core);
+        let Command::Upkeep(command) = commands.recv().await.expect("the flush ends").command
+        else {
+            panic!("a flush was under way")
+        };
+        std::fs::rename(&away, home.path()).expect("it is renamed");
         if is_told {
-            let command = commands.recv().await.expect("the flush ends").command;
-            let Command::Upkeep(UpkeepCommand::Flushed { group, named }) = command else {
-                panic!("a flush was under way")
-            };
-            upkeep.flushed(&mut core, group, named);
+            upkeep.handle(&mut core, command);
+            while let Some(notice) = core.next_notice() {
+                upkeep.notice(&core, &notice);
+            }
         }
+        core.slots.clear();
         assert_eq!(stop(upkeep, &mut core, HashMap::new()).await, Durability::Unknown);
     }
 }

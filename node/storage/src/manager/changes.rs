@@ -1,6 +1,6 @@
 //! The changes since the checkpoints of a directory with many logs were last written completely.
 //!
-//! The journal is a series of blocks, each with a checksum and an empty line after it. The first names the
+//! The change log is a series of blocks, each with a checksum and an empty line after it. The first names the
 //! `.kraft_checkpoint` that it continues, and the others have lines of that file. It has only new logs and offsets that have
 //! risen. So each of its beginnings is a valid earlier checkpoint, and a torn end does no harm.
 
@@ -10,7 +10,7 @@ use std::path::Path;
 use super::checked_offsets::{self, Entries};
 use crate::error::{Context, StorageError};
 use crate::fs::{self, Mode};
-use crate::limits::{JOURNAL_FROM_LOGS, JOURNAL_LINES_PER_LOG};
+use crate::limits::{CHANGE_LOG_FROM_LOGS, CHANGE_LOG_LINES_PER_LOG};
 use crate::state_files::checksummed;
 use crate::state_files::durable;
 use crate::{Checkpoint, PartitionOffsets};
@@ -18,8 +18,8 @@ use crate::{Checkpoint, PartitionOffsets};
 /// D7: two equal files, so that damage to one has no effect.
 pub(super) const NAMES: [&str; 2] = [".kraft_journal", ".kraft_journal_copy"];
 
-/// A journal that this process writes. It never continues that of another one, whose end may be torn.
-pub(super) struct Journal {
+/// A change log that this process writes. It never continues that of another one, whose end may be torn.
+pub(super) struct ChangeLog {
     header: String,
     size: u64,
     lines: usize,
@@ -29,19 +29,19 @@ fn header(checkpoint: &[u8]) -> String {
     checksummed::seal(format!("after {:08x}\n", crc32c::crc32c(checkpoint))) + "\n"
 }
 
-impl Journal {
+impl ChangeLog {
     /// An empty one after this content of `.kraft_checkpoint`. It has no files yet.
-    pub(super) fn after(checkpoint: &[u8]) -> Journal {
-        Journal { header: header(checkpoint), size: 0, lines: 0 }
+    pub(super) fn after(checkpoint: &[u8]) -> ChangeLog {
+        ChangeLog { header: header(checkpoint), size: 0, lines: 0 }
     }
 
     /// Whether so many changes, in a directory with so many logs, go here.
     pub(super) fn takes(&self, changes: usize, logs: usize) -> bool {
-        logs >= JOURNAL_FROM_LOGS && self.lines + changes <= logs * JOURNAL_LINES_PER_LOG
+        logs >= CHANGE_LOG_FROM_LOGS && self.lines + changes <= logs * CHANGE_LOG_LINES_PER_LOG
     }
 
-    /// Adds a block durably. `NotFound` if a file of the checkpoints or of the journal is missing.
-    pub(super) fn append(mut self, dir: &Path, changes: &Entries) -> io::Result<Journal> {
+    /// Adds a block durably. `NotFound` if a file of the checkpoints or of the change log is missing.
+    pub(super) fn append(mut self, dir: &Path, changes: &Entries) -> io::Result<ChangeLog> {
         for name in
             Checkpoint::ALL.map(Checkpoint::file_name).into_iter().chain([checked_offsets::NAME])
         {
@@ -66,7 +66,7 @@ impl Journal {
     }
 }
 
-/// The valid beginning of a journal on disk.
+/// The valid beginning of a change log on disk.
 #[derive(Default)]
 pub(super) struct Changes {
     /// Whether it continues the present `.kraft_checkpoint`.
