@@ -6,6 +6,7 @@ from collections.abc import Iterable
 # Each need has a shell command that succeeds if it is met.
 NEEDS = {
     "root": '[ "$(id -u)" = 0 ]',
+    "loop devices": "losetup --find && type mkfs.ext4 unshare",
     "zsh": "type zsh",
     "chromium": '[ -n "$CHROMIUM" ] || type chromium || type google-chrome',
     "mount namespaces": "unshare --map-root-user --mount true",

@@ -200,4 +200,4 @@ class ProductionKafka(ApacheKafka):
         """With the options of Kafka's own script."""
         return ["java", "-Xmx1g", "-Xms1g", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
                 "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent",
-                "-Djava.awt.headless=true", "-cp", f"{kafka_libraries()}/*"]
+                "-Djava.awt.headless=true", "-cp", f"{kafka_libraries(self.version)}/*"]

@@ -57,8 +57,6 @@ LINES = {
     "start": Line("six nodes are ready", elapsed),
     "idle-memory": Line("memory of six idle nodes", amount),
     "failover": Line("writes resume after `kill -9` of a leader", elapsed),
-    "write-50": Line("single writes of 100 B from 50 connections", rate),
-    "batch-1m": Line("writes in batches of 1 MB", rate),
     "consume-10": Line("reads of ten consumers", rate),
 }
 

@@ -7,7 +7,8 @@ from pathlib import Path
 
 from harness import ROOT, run
 
-SOURCES = {"floor": ["floor", "fetch", "log", "crc32c", "net"], "load": ["load", "consumer", "net"], "slower.so": ["slower"]}
+SOURCES = {"floor": ["floor", "fetch", "log", "crc32c", "net"], "load": ["load", "consumer", "net"], "slower.so": ["slower"],
+           "slow_syncs.so": ["slow_syncs"]}
 FLAGS = ["-O2", "-std=gnu11", "-D_GNU_SOURCE", "-Wall", "-Wextra", "-Werror"]
 FOLDER = ROOT / "target/speed"
 

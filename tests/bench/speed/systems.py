@@ -7,8 +7,9 @@ import socket
 import subprocess
 import tempfile
 import time
+from collections.abc import Mapping
 from contextlib import ExitStack
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 import admin
@@ -53,6 +54,10 @@ class KraftNodes(Kraft):
         controllers, ids = layout(brokers, is_combined)
         super().__init__(settings_for(brokers), controllers=controllers, brokers=ids)
         self.program = program
+        self.environment: Mapping[str, str] = {}
+
+    def start(self, node: int, **environment: str) -> None:
+        super().start(node, **self.environment, **environment)
 
     def storage_tool(self) -> list[str]:
         return [str(self.program), "storage"]
@@ -66,6 +71,8 @@ class KraftNodes(Kraft):
 
 
 class KafkaNodes(ProductionKafka):
+    version = "4.4.0"
+
     def __init__(self, brokers: int, *, is_combined: bool = True) -> None:
         controllers, ids = layout(brokers, is_combined)
         # Deleted topics must not stay for a minute. The delay is also the period of a task, so it is not 0.
@@ -163,13 +170,21 @@ class System:
     name: str
     # Of a build of kraft.
     program: Path | None = None
+    # Neither Kafka nor the floor syncs, and Kafka ignores this key. durable.py measures kraft's default.
+    settings: Mapping[str, object] = field(default_factory=lambda: {"log.flush": "page-cache"})
+    # Of kraft's processes.
+    environment: Mapping[str, str] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         self.stack = ExitStack()
         self.kept: Servers | None = None
 
     def new_nodes(self, brokers: int) -> Nodes:
-        return KraftNodes(self.program, brokers) if self.program else KafkaNodes(brokers)
+        nodes = KraftNodes(self.program, brokers) if self.program else KafkaNodes(brokers)
+        nodes.settings |= self.settings
+        if isinstance(nodes, KraftNodes):
+            nodes.environment = self.environment
+        return nodes
 
     def shared(self, nodes: int) -> Servers:
         if not self.kept or len(self.kept.ports) != nodes:

@@ -40,7 +40,11 @@ def verdict_text(verdict: Verdict) -> str:
 
 
 def table(rows: Sequence[Row], columns: Sequence[Column]) -> str:
-    cells = [[column.title, *map(column.cell, rows)] for column in columns]
+    return aligned([[column.title, *map(column.cell, rows)] for column in columns])
+
+
+def aligned(cells: Sequence[Sequence[str]]) -> str:
+    """The table with these columns, of which each begins with its title."""
     filled = [column for column in cells if any(column[1:])]
     widths = [max(map(len, column)) for column in filled]
     lines = ["| " + " | ".join(map(str.ljust, line, widths)) + " |" for line in zip(*filled, strict=True)]

@@ -48,6 +48,8 @@ class Produce(Workload):
     connections: int = 1
     in_flight: int = 1
     counts_bytes: bool = False
+    # Each request has a batch for every partition.
+    is_wide: bool = False
 
     def disk_bytes(self, sizes: Sizes) -> int:
         return 3 * 2 * sizes.run_bytes
@@ -66,10 +68,14 @@ class Produce(Workload):
 
         def run(meter: Meter) -> Samples:
             nonlocal topic, stored_bytes
-            requests = to_each_partition(topic, self.partitions, data)
-            writers = Writers(requests, self.connections, self.in_flight, max_requests=sizes.run_bytes // len(data))
+            if self.is_wide:
+                requests = [produce(topic, range(self.partitions), data)]
+            else:
+                requests = to_each_partition(topic, self.partitions, data)
+            request_bytes = len(data) * self.partitions // len(requests)
+            writers = Writers(requests, self.connections, self.in_flight, max_requests=sizes.run_bytes // request_bytes)
             outcome = drive(servers, meter, sizes.run_s, writers)
-            stored_bytes += outcome.writes * len(data)
+            stored_bytes += outcome.writes * request_bytes
             if stored_bytes > MAX_TOPIC_BYTES:
                 delete_topic(servers, topic)
                 topic, stored_bytes = used_topic(), 0
