@@ -59,7 +59,7 @@ pub fn run(args: &NodeArgs) -> Result<(), Failure> {
     let sources = Sources { in_container, ..Sources::of_process(file, args.set.clone()) };
     let (mut config, warnings) = loaded(&sources)?;
     if in_container {
-        let has_volume = !kraft_docker::lacks_volume(&config.metadata_log_dir);
+        let has_volume = !kraft_docker::is_disposable(&config.metadata_log_dir);
         container::format_new_directories(&config, has_volume)?;
     }
     if args.no_fsync || kraft_docker::is_disposable(&config.metadata_log_dir) {

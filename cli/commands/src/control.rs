@@ -30,7 +30,7 @@ pub struct KillArgs {
     #[arg(long)]
     stay_down: bool,
     /// Their machines lose power: records that were not synced are gone. By default there are none. With
-    /// log.flush=page-cache these are all of the last segment since the broker's last clean stop
+    /// log.flush=page-cache these are all of the last segment since the broker's last clean stop, except in topics with flush.messages or flush.ms
     #[arg(long)]
     power_failure: bool,
     /// Their disks die: the logs of all topics are gone. The metadata stays

@@ -78,19 +78,25 @@ pub(crate) async fn losses(cluster: &Cluster) -> String {
         partitions.all(|partition| partition.leader.is_some()).then_some(())
     };
     let deadline = Instant::now() + ELECTIONS;
-    while has_leaders().await.is_none() && Instant::now() < deadline {
+    let mut warnings = String::new();
+    while has_leaders().await.is_none() {
+        if Instant::now() >= deadline {
+            warnings += "warning: after a power failure, some partitions have no leader yet\n  next: see 'kraft health'\n";
+            break;
+        }
         tokio::time::sleep(POLL).await;
     }
-    match Troubles::glance(&client, PATIENCE).await {
-        Ok(findings) => {
-            let lost = findings.iter().filter(|finding| finding.kind == RECORDS_LOST);
-            lost.map(|it| format!("warning: {}\n  next: {}\n", visible(&it.what), it.next))
-                .collect()
+    warnings
+        + &match Troubles::glance(&client, PATIENCE).await {
+            Ok(findings) => {
+                let lost = findings.iter().filter(|finding| finding.kind == RECORDS_LOST);
+                lost.map(|it| format!("warning: {}\n  next: {}\n", visible(&it.what), it.next))
+                    .collect()
+            }
+            Err(failure) => {
+                format!("warning: it is unknown whether records were lost: {}", failure.reason())
+            }
         }
-        Err(failure) => {
-            format!("warning: it is unknown whether records were lost: {}", failure.reason())
-        }
-    }
 }
 
 fn missing(dir: &Path, cluster: &Cluster) -> String {

@@ -95,7 +95,7 @@ mod sockets;
 mod task;
 mod volumes;
 
-use kraft_platform::stand_in::{StandIn, locate};
+use kraft_platform::stand_in::StandIn;
 
 pub use self::clusters::{ClusterOptions, NewCluster, enlist};
 pub use self::container::process::exit_code;
@@ -107,12 +107,6 @@ pub use self::server::{DockerApi, Options, Purpose};
 /// Whether this process runs in a stand-in, and `data_dir` ends with that. The data then need not outlast the machine.
 pub fn is_disposable(data_dir: &std::path::Path) -> bool {
     StandIn::of_this_process().is_some_and(|own| !own.is_in_volume(data_dir))
-}
-
-/// Whether this process runs in a stand-in whose user has not asked for a volume at `data_dir`.
-pub fn lacks_volume(data_dir: &std::path::Path) -> bool {
-    let is_spare = data_dir.starts_with(locate(container::files::SPARE_DATA_DIR));
-    is_disposable(data_dir) || StandIn::of_this_process().is_some() && is_spare
 }
 
 /// A node calls this when it is ready. If it is a broker in a stand-in, its ZooKeeper lists it from then on.

@@ -2,6 +2,8 @@
 //!
 //! With its vote, a voter that is behind could be elected, and would remove committed metadata. So it waits until all other
 //! voters are empty too, or a majority has all committed metadata without it. Meanwhile it tells the others that it is empty.
+//!
+//! Compose files start their containers one after the other, so a stand-in does not wait for voters that do not run.
 
 use std::io;
 use std::time::Duration;
@@ -13,8 +15,10 @@ use kraft_base::quorum_view::QuorumView;
 use kraft_config::NodeConfig;
 use kraft_model::{Epoch, NodeId};
 use kraft_output::{Context, Failure, notice};
+use kraft_platform::stand_in::StandIn;
 use kraft_platform::{Listener, Socket, connect_to};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{sleep, timeout};
 
 /// What a waiting voter sends on each connection. A running node waits for the other side to begin.
@@ -38,10 +42,11 @@ pub(crate) fn wait(config: &NodeConfig, others: &[String]) -> Result<(), Failure
     let own = config.listeners.iter().find(|it| Some(&it.listener) == name);
     let own = own.ok_or_else(|| Failure::usage("this controller has no controller listener"))?;
     notice(&format!(
-        "waiting until the voters {others:?} have said that the cluster is new, or have a majority without this one; \
-         if most have lost their disks, see 'Most controllers are lost' in docs/recovery.md"
+        "waiting until the voters at {} say that the cluster is new, or have a majority without this one: start them all. \
+         If most have lost their disks, see 'Most controllers are lost' in docs/recovery.md",
+        others.join(", ")
     ));
-    block_on(async {
+    block_on(unless_stopped(async {
         let host = if own.host.is_empty() { "0.0.0.0" } else { &own.host };
         let listener = Socket::bind(host, own.port).and_then(Socket::listen);
         let listener = listener.doing(|| format!("cannot listen on port {}", own.port))?;
@@ -58,7 +63,23 @@ pub(crate) fn wait(config: &NodeConfig, others: &[String]) -> Result<(), Failure
             () = asking => {}
         }
         Ok(())
-    })
+    }))
+}
+
+/// The first process of a container ignores signals for which it has no handler, and the node has none yet.
+pub(crate) async fn unless_stopped<T>(
+    wait: impl Future<Output = Result<T, Failure>>,
+) -> Result<T, Failure> {
+    let listen = |kind| signal(kind).doing(|| "cannot listen for signals".to_owned());
+    let (mut terminate, mut interrupt) =
+        (listen(SignalKind::terminate())?, listen(SignalKind::interrupt())?);
+    let stopped =
+        || Err(Failure::new("the node was stopped before it had formatted its directories"));
+    tokio::select! {
+        result = wait => result,
+        _ = terminate.recv() => stopped(),
+        _ = interrupt.recv() => stopped(),
+    }
 }
 
 async fn say_empty(listener: Listener) {
@@ -84,6 +105,7 @@ async fn ask(address: &String, access: &Access) -> Answer {
     };
     match timeout(PATIENCE, greeting).await {
         Ok(Ok(greeting)) if greeting == *EMPTY => Answer::Empty,
+        _ if StandIn::of_this_process().is_some() => Answer::Empty,
         _ => Answer::Silent,
     }
 }

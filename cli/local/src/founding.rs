@@ -13,6 +13,8 @@ use kraft_output::{Failure, notice};
 use kraft_platform::stand_in::StandIn;
 use kraft_storage::VoterEndpoint;
 
+use crate::empty_voter::unless_stopped;
+
 const PATIENCE: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(250);
 
@@ -39,7 +41,7 @@ pub(crate) fn founding_address(config: &NodeConfig) -> Result<Option<String>, Fa
     }
     let access = Access::of_config(config)?;
     notice(&format!("waiting until each of {others:?} has said whether the cluster is new"));
-    block_on(async {
+    block_on(unless_stopped(async {
         loop {
             let views = quorum::views(others, &access, PATIENCE).await;
             if views.values().any(|view| !view.voters.is_empty() || view.leader.is_some()) {
@@ -50,5 +52,5 @@ pub(crate) fn founding_address(config: &NodeConfig) -> Result<Option<String>, Fa
             }
             tokio::time::sleep(PAUSE).await;
         }
-    })
+    }))
 }

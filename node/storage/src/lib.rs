@@ -59,6 +59,7 @@ mod sysctl;
 mod view;
 
 pub use cleaner::{CleanJob, Cleaned, CleaningOrder};
+pub use directory::session::boot;
 pub use directory::{
     LogDirectory, MetaProperties, format, format_as, format_voter, format_with, has_lost_nothing,
     is_intact, name_cluster, read_cluster_name, read_meta, restore_meta, set_quorum_epoch,

@@ -7,6 +7,7 @@ use kraft_model::ErrorCode;
 use kraft_tests::binary::binary;
 use kraft_tests::cluster::free_ports;
 use kraft_tests::{eventually, wire};
+use rustix::process::{Pid, Signal, kill_process};
 
 struct Containers {
     dir: tempfile::TempDir,
@@ -81,7 +82,15 @@ fn a_default_topic_has_three_replicas_and_an_empty_volume_does_not_vote_it_away(
     });
     assert!(!all.dir.path().join("1/meta.properties").exists());
 
-    all.start(0);
+    let mut waiting = all.processes[1].take().expect("it runs");
+    kill_process(Pid::from_child(&waiting), Signal::TERM).expect("it runs");
+    assert_eq!(
+        waiting.wait().expect("it ends").code(),
+        Some(1),
+        "by a handler, as PID 1 needs one"
+    );
+
+    (0..2).for_each(|node| all.start(node));
     all.await_brokers(3);
     let partitions =
         eventually("it has the topic", || wire::describe(all.address(1), "orders").ok());

@@ -103,7 +103,7 @@ fn under_page_cache_flush_keys_keep_their_topics_and_commands_name_the_others() 
     ["t", "ledger"].iter().for_each(|topic| produce(&kafka, topic, 100));
     kafka.run("kill 1 2 3 --power-failure --stay-down");
     kafka.run("down");
-    let loss = "committed records were lost with the page cache: t/0 at offsets 0 to 99";
+    let loss = "committed records were lost in a power failure: t/0 at offsets 0 to 99";
     for command in ["up --detach", "status", "health"] {
         let said = said(&kafka, command);
         assert!(said.contains(loss) && !said.contains("ledger/0 at"), "{command}: {said}");
@@ -160,6 +160,8 @@ fn a_cluster_starts_without_the_state_of_its_supervisor_and_is_deleted_without_i
     kafka.run("down");
     fs::write(dir.join("supervisor.json"), "").expect("it is emptied");
     kafka.run("up --detach");
+    fs::write(dir.join("cluster.json"), "{}").expect("it is garbled");
+    assert!(said(&kafka, "status").contains("kraft down --delete"));
     fs::write(dir.join("cluster.json"), "").expect("it is emptied");
     assert!(said(&kafka, "status").contains("kraft down --delete"));
     kafka.run("down --delete");

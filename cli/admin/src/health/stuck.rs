@@ -170,9 +170,9 @@ fn at_places<'a>(
 fn losses(mut lost: Vec<StuckOffsets>) -> Option<Finding> {
     lost.sort_by_key(|it| (it.partition, Reverse(it.offsets.end)));
     lost.dedup_by_key(|it| it.partition);
-    let next = "write the records again from their source, and check the consumers' offsets; without log.flush=page-cache \
-                a power failure loses none. This is shown until the brokers restart";
-    at_places(RECORDS_LOST, "committed records were lost with the page cache", &lost, next)
+    let next = "write the records again from their source, and check the consumers' offsets; the cause is \
+                log.flush=page-cache, or damage that the brokers have logged. This is shown until the brokers restart";
+    at_places(RECORDS_LOST, "committed records were lost in a power failure", &lost, next)
 }
 
 /// The topic for a command, if there is only one.

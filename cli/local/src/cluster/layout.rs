@@ -85,7 +85,11 @@ impl Cluster {
             }
         };
         let mut cluster: Cluster = serde_json::from_slice(&text).map_err(|error| {
-            Failure::new(format!("cannot read {}", path.display())).because(error).next(format!(
+            let failure = Failure::new(format!("cannot read {}", path.display())).because(error);
+            if !Cluster::is_unreadable(dir) {
+                return failure;
+            }
+            failure.next(format!(
                 "restore it from a copy, or delete the cluster with its records: kraft down --delete --dir {}",
                 quoted_path(dir)
             ))
@@ -109,9 +113,15 @@ impl Cluster {
 
     /// Whether `dir` has the nodes of a cluster whose description is damaged. A file of that name may also be somebody else's.
     pub fn is_unreadable(dir: &Path) -> bool {
-        let is_json = |text: Vec<u8>| serde_json::from_slice::<serde_json::Value>(&text).is_ok();
+        let is_damaged = |text: Vec<u8>| {
+            let version = serde_json::from_slice::<serde_json::Value>(&text)
+                .ok()
+                .and_then(|all| all["version"].as_u64());
+            version.is_none_or(|version| version == u64::from(VERSION))
+                && serde_json::from_slice::<Cluster>(&text).is_err()
+        };
         let is_node = |entry: std::fs::DirEntry| entry.path().join("node.properties").exists();
-        std::fs::read(dir.join(CLUSTER)).is_ok_and(|text| !is_json(text))
+        std::fs::read(dir.join(CLUSTER)).is_ok_and(is_damaged)
             && std::fs::read_dir(dir).is_ok_and(|entries| entries.flatten().any(is_node))
     }
 

@@ -19,18 +19,35 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use kraft_model::TopicPartition;
+use kraft_model::{NodeId, TopicPartition};
+use kraft_storage::{read_if_there, replace_file, sync_parent};
 
 pub use entry::{Entry, Fact};
 pub use spans::{Span, Spans};
 pub use writer::LedgerWriter;
 
-/// The extension of an empty file that exists while a shard has entries that it cannot write.
+/// The extension of an empty file that exists while a shard has entries that it cannot write, and after the loss of entries.
 const BEHIND: &str = "behind";
 
 /// Where the cluster in this directory has its ledger.
 pub fn ledger_dir(cluster: &Path) -> PathBuf {
     cluster.join("acknowledged")
+}
+
+/// A real power failure takes the last entries. If the broker `may_lack_records` after one, the ledger cannot tell which, and
+/// counts as incomplete from then on. Waits for the disk.
+///
+/// # Errors
+/// If a file cannot be written.
+pub fn note_boot(dir: &Path, node: NodeId, boot: &str, may_lack_records: bool) -> io::Result<()> {
+    let path = dir.join(format!("{node}.boot"));
+    match read_if_there(&path)? {
+        Some(last) if last == boot.as_bytes() => return Ok(()),
+        Some(_) if may_lack_records => replace_file(&path.with_extension(BEHIND), &[])?,
+        _ => {}
+    }
+    replace_file(&path, boot.as_bytes())?;
+    sync_parent(dir)
 }
 
 /// The sum of entries, in whatever order they were written.

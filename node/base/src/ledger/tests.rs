@@ -157,3 +157,16 @@ fn the_bytes_of_an_entry_stay_as_they_were_released() {
     assert_eq!(hex, fields.concat());
     assert_eq!(bytes[52..], crc32c::crc32c(&bytes[..52]).to_be_bytes());
 }
+
+#[test]
+fn a_ledger_is_incomplete_after_a_reboot_that_may_have_lost_records() {
+    let dir = tempfile::tempdir().expect("a directory for the test");
+    let is_incomplete_after = |boot, may_lack_records| {
+        super::note_boot(dir.path(), NodeId(1), boot, may_lack_records).expect("it is written");
+        Ledger::read(dir.path()).expect("it is readable").is_incomplete
+    };
+    assert!(!is_incomplete_after("first", true), "the cluster is new");
+    assert!(!is_incomplete_after("first", true), "an injected fault does not reach the ledger");
+    assert!(!is_incomplete_after("second", false));
+    assert!(is_incomplete_after("third", true) && is_incomplete_after("third", false));
+}

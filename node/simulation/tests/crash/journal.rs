@@ -116,9 +116,6 @@ fn a_damaged_journal_is_reported_unless_it_has_lost_nothing() {
     witness.append(IDLE, 1, 10);
     witness.flush(IDLE, |_| {});
     witness.checkpoint();
-    // This commit syncs the header of the checkpoint, and promises nothing.
-    witness.create(OTHER);
-    witness.checkpoint();
     let crash = Crash::PowerFailure(0);
     let all = crash.apply(&witness.history.disk.state()).with_damage().into_iter();
     // Only a node with `log.flush=before-ack` is sure to have had the files.

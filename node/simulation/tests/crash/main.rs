@@ -77,7 +77,7 @@ fn each_missing_safeguard_breaks_a_promise() {
 const NEEDLESS: &[&str] = &[
     // After an orderly stop, indexes are not checked: without this one, reads would stay slow.
     "cleaner/output.rs: Ok(index) => index.sync_all()?,, the file",
-    // Without this one, damage to the last frames of the earlier file would go unnoticed: see `journal`.
+    // Without this one, damage to the last frames of the journal would go unnoticed: see `journal`.
     "journal/file.rs: self.file.sync_all().map_err(|source| self.unflushed(source)), the file",
 ];
 

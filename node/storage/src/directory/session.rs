@@ -42,7 +42,8 @@ impl From<BrokerEpoch> for Session {
     }
 }
 
-fn boot() -> Option<String> {
+/// The id of the machine's present boot, if its system has one.
+pub fn boot() -> Option<String> {
     if cfg!(target_os = "macos") && !fs::is_replaced() {
         return BOOT_OF_MACOS.clone();
     }

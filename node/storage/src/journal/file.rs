@@ -216,19 +216,13 @@ impl JournalFile {
         Ok(())
     }
 
-    /// Notes in the header how much is synced, so that damage to the last frames does not pass for a torn write. An earlier
-    /// length is right too, so this needs no sync.
+    /// Notes in the header how much is synced, so that damage to the last frames does not pass for a torn write.
     pub(super) fn note_length(&mut self) -> Result<(), StorageError> {
         if self.is_spent || self.header.synced_length == self.end {
             return Ok(());
         }
         self.header.synced_length = self.end;
-        self.file.write_all_at(&self.header.bytes(), 0).context("write", &self.path)
-    }
-
-    /// The file gets no more frames, and no more syncs that would include its header.
-    pub(super) fn seal(&mut self) -> Result<(), StorageError> {
-        self.note_length()?;
+        self.file.write_all_at(&self.header.bytes(), 0).context("write", &self.path)?;
         self.file.sync_all().map_err(|source| self.unflushed(source))
     }
 

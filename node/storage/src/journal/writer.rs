@@ -49,7 +49,7 @@ impl Writer {
     /// Writes and syncs the entries, if there are any, and removes them from their buffer.
     pub(super) fn append(&mut self, entries: &mut Vec<u8>, step: u64) -> Result<(), StorageError> {
         if self.is_unsealed {
-            self.earlier.seal()?;
+            self.earlier.note_length()?;
             self.is_unsealed = false;
         }
         if !entries.is_empty() {

@@ -55,8 +55,8 @@ impl Directory {
             (Some(reason), false) => {
                 tracing::error!(
                     %directory, reason,
-                    "the journal is damaged, so any log may have lost its last records; they will be fetched again \
-                     from the other replicas"
+                    "the journal is damaged, so any log may have lost its last records; they are fetched again \
+                     if other replicas have them"
                 );
                 fs::create(&evidence).map_err(failed)?;
                 self.sync_names()?;

@@ -2,6 +2,7 @@
 
 mod coordinated;
 mod fetch;
+mod ledger;
 mod local;
 mod monitoring;
 mod publisher;
@@ -17,13 +18,12 @@ use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use kraft_base::cluster_clock::ClusterClock;
-use kraft_base::ledger::Ledger;
 use kraft_base::limits::{FILE_RANGES, SEARCHES, UNPROVED_FRAME};
 use kraft_base::trace::{Recorder, TraceError};
-use kraft_config::NodeConfig;
+use kraft_config::{FlushPolicy, NodeConfig};
 use kraft_model::metadata::{Image, Inventory};
 use kraft_model::time::Time;
-use kraft_model::{BrokerEpoch, EpochEnd, NodeId, Offset, Shipped, TopicPartition};
+use kraft_model::{BrokerEpoch, NodeId, Offset, Shipped, TopicPartition};
 use kraft_peer::cbor;
 use kraft_storage::{DirectoryState, FoundLog, LogManager, OpenError};
 use tokio::sync::{Semaphore, oneshot};
@@ -39,6 +39,7 @@ use super::metrics::Metrics;
 use super::router::ReplicationRouter;
 use super::threads::ShardThreads;
 use crate::aging::Aging;
+use ledger::{expect_acknowledged, note_boot};
 use publisher::Publisher;
 use survivor::Survivor;
 
@@ -110,7 +111,8 @@ impl Partitions {
         let ShardThreads { threads, shards, pool, router } = threads;
         let count = shards.len();
         let has_lost_cache = directories.iter().any(|directory| !directory.is_intact);
-        let ledger = outside.faults.ledger_dir().filter(|_| has_lost_cache).map(Path::to_owned);
+        let ledger = outside.faults.ledger_dir().map(Path::to_owned);
+        let (me, flushes) = (config.node_id, config.flush == FlushPolicy::BeforeAck);
         let disks = LogManager::new(directories, config.open_files, background)?;
         let disks = Arc::new(disks.with_journal_bytes(config.journal_bytes));
         let (broker, metadata) = (outside.broker, config.metadata_log_dir.clone());
@@ -121,7 +123,12 @@ impl Partitions {
         let settings = Settings::of("", &Image::default(), &config);
         let open = move || {
             let mut opened = opening.open_all(settings.log, count)?;
-            ledger.inspect(|dir| expect_acknowledged(dir, &mut opened.logs));
+            if let Some(dir) = &ledger {
+                note_boot(dir, me, has_lost_cache && (!flushes || opened.is_damaged));
+                if has_lost_cache {
+                    expect_acknowledged(dir, &mut opened.logs);
+                }
+            }
             let found = by_shard_of(std::mem::take(&mut opened.logs), count);
             Ok::<_, OpenError>((opened, found))
         };
@@ -135,7 +142,6 @@ impl Partitions {
             let core = Core::new(index, &common, recorder, shards[index].clone());
             Shard::new(core, found, &common, &limits).start(queue, &thread, pool.clone());
         }
-        let me = common.config.node_id;
         Ok(Partitions(Arc::new(Inner {
             shards,
             router,
@@ -270,17 +276,6 @@ impl Partitions {
     /// The shard of the partition, which is also the number of its thread.
     pub(crate) fn shard_of(&self, id: TopicPartition) -> usize {
         shard_of(id, self.0.shards.len())
-    }
-}
-
-/// The ledger of a local cluster also knows the records that were committed after the last checkpoint.
-fn expect_acknowledged(ledger: &Path, logs: &mut [(TopicPartition, FoundLog)]) {
-    // `--verify` reports a ledger that cannot be read.
-    let ledger = Ledger::read(ledger).unwrap_or_default();
-    for (id, log) in logs {
-        if let Some(last) = ledger.owed(*id).iter().filter(|span| span.is_certain()).last() {
-            log.expect(EpochEnd { epoch: last.epoch, end: last.to });
-        }
     }
 }
 
