@@ -76,8 +76,8 @@ class Machine:
 
     def power_off(self):
         eventually("all processes have ended", lambda: not self.signal(signal.SIGKILL), pause_s=0.02)
-        eventually("the disk is unmounted", lambda: subprocess.run(["umount", "-q", self.home], check=False).returncode == 0,
-                   pause_s=0.02)
+        eventually("the disk is unmounted", lambda: subprocess.run(["umount", self.home], capture_output=True,
+                                                                   check=False).returncode == 0, pause_s=0.02)
 
     def power_failure(self, share_written_back):
         """Returns whether a file that was not synced is lost. Otherwise another program has synced all disks."""

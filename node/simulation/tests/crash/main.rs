@@ -92,6 +92,8 @@ fn each_fsync_is_needed() {
     }
     assert!(sites.len() > 15, "{sites:?}");
     let is_noticed = |site: &str, stories: &BTreeSet<usize>, samples| {
+        // A needless fsync takes many minutes to rule out, and `--nocapture` shows which one it is.
+        println!("{samples} samples without {site}");
         let missing = Missing::Sync(site.to_owned());
         let mut stories = stories.iter().map(|&number| STORIES[number].1);
         stories.any(|story| story.explore(missing.clone(), samples).is_err())

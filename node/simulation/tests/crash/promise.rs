@@ -60,6 +60,8 @@ pub struct LogPromise {
     /// of a whole log.
     flushes: Vec<(usize, i64)>,
     pub high_watermark: i64,
+    /// D6: the records below do not come back.
+    pub least_start: i64,
     /// Whether the log can be missing: it is being created or deleted, or was deleted.
     pub can_be_missing: bool,
     /// Whether the log must be missing after a kill.
@@ -73,6 +75,7 @@ impl LogPromise {
             settled: 0,
             flushes: Vec::new(),
             high_watermark: 0,
+            least_start: 0,
             can_be_missing: true,
             is_deleted: false,
         }
@@ -167,6 +170,9 @@ impl LogPromise {
             if let Some(lost) = all.find(|batch| !found.batches.contains(batch)) {
                 return Err(format!("the log has lost {lost:?}; it has {found:?}"));
             }
+        }
+        if found.start < self.least_start {
+            return Err(format!("deleted records are back, from {} on", found.start));
         }
         if found.start > latest_start {
             return Err(format!("the log starts at {}, not at {latest_start}", found.start));

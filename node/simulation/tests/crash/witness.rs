@@ -187,6 +187,9 @@ impl Witness {
             });
         });
         self.log(id).advance_start(Offset(start));
+        if self.config.flushes_before_ack {
+            self.of(id, |log| log.least_start = start);
+        }
         self.settle(id);
     }
 
@@ -203,6 +206,7 @@ impl Witness {
     /// Fetches the log again from `start`.
     pub fn restart_at(&mut self, id: TopicPartition, start: i64) {
         self.of(id, |log| {
+            log.least_start = 0;
             log.change(|content| {
                 content.batches.clear();
                 (content.start, content.end) = (start, start);

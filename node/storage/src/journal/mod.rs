@@ -139,6 +139,8 @@ impl Journal {
         let writer = Writer::open_empty(&self.dir)?;
         let mut state = self.state();
         (state.writer, state.limits, state.room) = (Some(writer), limits, limits.file());
+        // The files may be new.
+        state.has_new_names = true;
         Ok(())
     }
 

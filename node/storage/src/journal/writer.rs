@@ -4,9 +4,7 @@ use std::path::Path;
 
 use super::FILES;
 use super::file::{self, JournalFile};
-use crate::error::{Context, StorageError};
-use crate::fs;
-use crate::state_files::durable;
+use crate::error::StorageError;
 
 #[derive(Debug)]
 pub(super) struct Writer {
@@ -18,19 +16,15 @@ pub(super) struct Writer {
 }
 
 impl Writer {
-    /// The earlier file is emptied first, because the later one may make its entries void.
+    /// The earlier file is emptied first, because the later one may make its entries void. The caller syncs the names of new files.
     pub(super) fn open_empty(dir: &Path) -> Result<Writer, StorageError> {
         let mut paths = FILES.map(|name| dir.join(name));
-        let is_new = paths.iter().any(|path| fs::status(path).is_err());
         if file::first_number(&paths[0]) > file::first_number(&paths[1]) {
             paths.reverse();
         }
         let [earlier, present] = paths;
         let earlier = JournalFile::open_empty(earlier)?;
         let present = JournalFile::open_empty(present)?;
-        if is_new {
-            durable::sync_dir(dir).context("sync", dir)?;
-        }
         Ok(Writer { present, earlier, next_frame: 0, is_unsealed: false })
     }
 

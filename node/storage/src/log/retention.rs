@@ -11,6 +11,10 @@ use crate::log::SegmentedLog;
 use crate::log::producers::snapshots;
 use crate::segment::{MaxTimestamp, Segment};
 
+/// W1: the modification time of a segment that a replay has given records without timestamps. The clock may be wrong after
+/// a boot, so retention dates it when it has a confirmed time. This is the last second that every file system can store.
+pub(crate) const UNDATED_MS: i64 = i32::MAX as i64 * 1000;
+
 impl SegmentedLog {
     /// The log start that `retention.ms` and `retention.bytes` demand: whole segments below
     /// `high_watermark` are deleted, at most [`SEGMENTS_AT_ONCE`]. The caller passes the result to
@@ -104,9 +108,17 @@ impl SegmentedLog {
         let latest = now_ms.saturating_add(self.config.timestamp_after_max_ms);
         let written = match largest {
             Some(largest) if (0..=latest).contains(&largest.timestamp) => largest.timestamp,
-            _ => self.home.modified_ms(base)?,
+            _ => self.dated_ms(base, now_ms)?,
         };
-        Ok(written.saturating_sub(self.aging.extra_ms(end, || self.home.modified_ms(base))?))
+        Ok(written.saturating_sub(self.aging.extra_ms(end, || self.dated_ms(base, now_ms))?))
+    }
+
+    /// A segment's modification time. One that is [`UNDATED_MS`] becomes `now_ms`, unless that is unknown.
+    fn dated_ms(&self, base: Offset, now_ms: i64) -> io::Result<i64> {
+        match self.home.modified_ms(base)? {
+            UNDATED_MS if now_ms > 0 => self.home.set_modified_ms(base, now_ms).map(|()| now_ms),
+            modified => Ok(modified),
+        }
     }
 
     /// The number of segments without which the log still has `retention.bytes`. D10: only the bytes of batches count, so

@@ -19,6 +19,7 @@ use crate::disk::open_files::{DAMAGED, FileKind, OpenFiles};
 use crate::error::{Context, StorageError, is_damage};
 use crate::fs::{self, File};
 use crate::journal::Appended;
+use crate::log::retention::UNDATED_MS;
 use crate::log::{LogConfig, SegmentedLog};
 use crate::segment::compaction_marker::CompactionMarker;
 use crate::segment::index;
@@ -135,9 +136,16 @@ impl SegmentedLog {
                 recovery.with_markers.get_or_insert(self.active.base);
             }
             self.append(&records);
+            if let Some(failure) = self.take_failure() {
+                return Err(failure);
+            }
+            if records.batches().any(|(_, batch)| batch.max_timestamp < 0) {
+                let undated = self.home.set_modified_ms(self.active.base, UNDATED_MS);
+                undated.context("date a segment in", &self.dir())?;
+            }
             recovery.replayed_bytes += records.bytes.len() as u64;
         }
-        self.take_failure().map_or(Ok(()), Err)
+        Ok(())
     }
 }
 

@@ -8,13 +8,17 @@ use crate::journal::FILES;
 
 const SEGMENT: &str = "t-0/00000000000000000000.log";
 
+fn without_timestamp() -> Records {
+    Records::build(Offset::ZERO, -1, -1, false, [&b"a"[..]].into_iter())
+}
+
 /// A directory that has promised to lose nothing, with six committed records that its segment has lost.
 fn after_power_failure(flushes_before_ack: bool) -> tempfile::TempDir {
     let home = tempfile::tempdir().expect("a directory for the test");
     let disks = running(home.path());
     fs::write(home.path().join(".kraft_flushed"), "5 every-boot\n").expect("it is written");
     let mut found = new(&disks, 1, LogConfig { flushes_before_ack, ..LogConfig::default() });
-    (0..6).for_each(|_| found.log.append_as_leader(LeaderEpoch(1), batch(0, -1, &[b"a"])));
+    (0..6).for_each(|_| found.log.append_as_leader(LeaderEpoch(1), without_timestamp()));
     if let Some(job) = found.log.commit_job() {
         assert!(found.log.committed(job.run().expect("the disk works")));
         assert_eq!((found.log.flushed(), found.log.recovery_point()), (SIX, Offset::ZERO));
@@ -67,4 +71,17 @@ fn without_the_journal_the_checkpoint_tells_what_is_lost_and_what_is_committed()
         (Some(committed), Some(Offset(2)..SIX))
     );
     assert_eq!(found.high_watermark, Offset(2), "so no leader truncates these two in silence");
+}
+
+#[test]
+fn replayed_records_without_timestamps_do_not_age_by_the_clock_of_the_boot() {
+    let home = after_power_failure(true);
+    let (_, mut opened) = open(home.path(), false);
+    let log = &mut opened.logs[0].1.log;
+    // The clock was a month behind.
+    let (month, week) = (30 * 24 * 3_600_000, LogConfig::default().retention_ms);
+    let confirmed = crate::clock::now_ms() + month;
+    let starts =
+        [0, confirmed, confirmed + week + 1000].map(|now| log.retention_start(now, SIX).ok());
+    assert_eq!(starts, [Offset::ZERO, Offset::ZERO, SIX].map(Some));
 }
