@@ -52,5 +52,5 @@ class Reasons:
         for at, entry in enumerate(self.entries):
             if f"| {entry['row']} |" not in page:
                 yield f"docs/compatibility.md has no row '{entry['row']}'"
-            if all_have_run and at not in self.used:
+            if all_have_run and at not in self.used and not entry.get("is_race"):
                 yield f"differences.toml has an entry that explains nothing: {entry}"

@@ -91,6 +91,13 @@ fn each_fsync_is_needed() {
         }
     }
     assert!(sites.len() > 15, "{sites:?}");
+    // The stories of the journal are long, so they judge only its own fsyncs, and those that no other story has.
+    let is_short = |number: &usize| !STORIES[*number].0.contains("journal");
+    for (site, stories) in &mut sites {
+        if !site.starts_with("journal/") && stories.iter().any(is_short) {
+            stories.retain(is_short);
+        }
+    }
     let is_noticed = |site: &str, stories: &BTreeSet<usize>, samples| {
         // A needless fsync takes many minutes to rule out, and `--nocapture` shows which one it is.
         println!("{samples} samples without {site}");

@@ -39,6 +39,12 @@ impl Produces {
             // Dropping the channel is an error for the sender.
             return;
         }
+        // As in Kafka, a timeout limits the wait for followers, and not that for the leader's own disk.
+        let has_followers =
+            |id| core.slots.get(&id).is_some_and(|it| it.partition.replicas.len() > 1);
+        let awaits_followers =
+            acks == Acks::All && items.iter().any(|(_, it)| has_followers(it.partition));
+        let deadline = deadline.filter(|_| awaits_followers);
         let waiting = items.iter().map(|(place, item)| (*place, item.partition));
         let number = self.pending.open(waiting, deadline, answer, core.now);
         if acks == Acks::All && core.keeps_ledger() {
