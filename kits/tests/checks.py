@@ -139,7 +139,7 @@ CHECKS: dict[str, Callable[[Inspector], object]] = {
     "kill a coordinator": lambda it: same(it.ended(), [it.victim]),
     "kill two nodes": lambda it: same(it.ended(), [1, 2]),
     "keep a node down": lambda it: same(it.states(), ["held"]),
-    "power failure": lambda it: (it.settle(), same(it.ended(), [1]), same(len(it.read("orders")), 1)),
+    "power failure": lambda it: (it.run("heal --all"), same(it.ended(), [1]), same(len(it.read("orders")), 1)),
     "lose a disk": lambda it: eventually(lambda: "a checkpoint is lost" in (it.dir / "node-1/node.log").read_text()),
     "restart": is_whole,
     "rolling restart": lambda it: same(it.ended(), [1]),

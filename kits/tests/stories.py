@@ -43,7 +43,7 @@ STORIES = [
     Story("network", ["topics"], [
         "cut one link", "cut a node off", "heal", "cut clients off, too", "an outage"]),
     Story("requests", SMALL, [
-        "a weak write", "power failure",
+        "settle", "a weak write", "power failure",
         "settle", "rolling restart", "pause", "resume", "keep a node down", "restart", "an outage", "heal, and start all nodes",
         "error responses", "heal", "errors after the effect", "heal",
         "hold requests", "heal", "hold responses", "heal", "hold a whole API", "an outage", "conclude now"]),
