@@ -111,7 +111,8 @@ fn tear_last_write(cluster: &Cluster, broker: i32) {
 
 #[test]
 fn a_cluster_that_was_killed_paused_cut_and_restarted_replays_to_the_same_digests() {
-    let (mut cluster, cables) = cabled(&impatient());
+    // A write is torn below, which can only happen to one that was not synced. `flushed` has the default setting.
+    let (mut cluster, cables) = cabled(&impatient().set("log.flush", "page-cache"));
     let brokers: Vec<SocketAddr> =
         cluster.brokers().iter().map(|id| cluster.node(*id).address()).collect();
     let code = wire::create_topic(brokers[0], "t", 1, 3, &[("min.insync.replicas", "2")]);
