@@ -53,7 +53,7 @@ class Kafka {
   static async start(wanted = {}) {
     const {
       topics = [], combined, config = {}, apply, fixture, report, chaos, seed, strict, allow = [], secure, schemas = {}, arguments: more = []
-    } = onlyKnown(wanted, OPTIONS)
+    } = checked(wanted, OPTIONS)
     if (!topics[Symbol.iterator]) throw new TypeError("topics must be a list, such as ['orders:3']")
     const options = [more].flat()
     if (combined !== undefined || !options.some(it => /^--(combined|brokers|controllers)/.test(it))) {
@@ -328,20 +328,6 @@ function checked(options, known) {
   return options
 }
 
-/**
- * Warns of other options, for the methods whose callers may pass objects with fields of their own.
- * @param {Record<string, any>} options
- * @param {string[]} known
- */
-function onlyKnown(options, known) {
-  try {
-    checked(options, known)
-  } catch (error) {
-    process.emitWarning(error.message, 'KraftWarning')
-  }
-  return Object.fromEntries(known.map(name => [name, options[name]]))
-}
-
 /** @param {object} values */
 function entries(values) { return values instanceof Map ? [...values] : Object.entries(values) }
 
@@ -359,7 +345,7 @@ function flags(options, known) {
 
 function select(which, ...options) {
   const known = ['leader', 'controller', 'coordinator', ...options]
-  return which.flatMap(it => typeof it === 'object' ? flags(onlyKnown(it, known), known) : String(it))
+  return which.flatMap(it => typeof it === 'object' ? flags(it, known) : String(it))
 }
 
 module.exports = { Kafka }

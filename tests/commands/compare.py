@@ -77,7 +77,7 @@ class Consumption:
     def outcome(self, tool):
         name = f"{self.shape}.{self.ending}.{self.isolation}.{TOOLS.index(tool)}"
         fill(self.cluster, name, self.shape, random.Random(f"{self.seed} {self.shape}"))
-        self.cluster.kraft("groups", "reset-offsets", name, "--topic", name, "--to-offset", 3 * (self.shape == "trimmed"))
+        self.cluster.kraft("groups", "reset-offsets", name, "--create", "--topic", name, "--to-offset", 3 * (self.shape == "trimmed"))
         if self.shape == "trimmed":
             self.cluster.kraft("topics", "trim", name, "--before", 50)
         expected = self.cluster.kraft("consume", name, "--from-beginning", "-e", "--isolation-level", self.isolation).count("\n")

@@ -61,6 +61,7 @@ def apply_asks_for_each_deletion_at_a_terminal(kraft):
 
     has(a, b, c, d)
     assert at_terminal(kraft, ["y", "quit"], apply) == (1, [a, b])
+    assert at_terminal(kraft, ["quit"], f"set -o pipefail; {apply} </dev/null 2>&1 | cat") == (1, [a])
     assert at_terminal(kraft, ["y", "\x04"], "cat k.yaml | kraft apply - --delete topics") == (1, [a, b])
     has(a, b, c, d)
     assert at_terminal(kraft, ["", "what", "n", "all"], apply) == (0, [a, b, b, c])

@@ -146,7 +146,7 @@ def times_have_zones_seconds_and_units(kraft):
           '{"value": "new", "timestamp_ms": 1700000000000}\n{"value": "now"}')
     for time in ["1650000000", "1650000000000", "2023-11-14T23:00:00+01:00"]:
         assert kraft("consume", topic, "-o", f"@{time}", "-e") == "new\nnow\n"
-    kraft("groups", "reset-offsets", topic, "--topic", topic, "--to-datetime", "1d")
+    kraft("groups", "reset-offsets", topic, "--topic", topic, "--to-datetime", "1d", "--create")
     assert kraft.group() == ("Empty", [2])
 
 

@@ -16,7 +16,7 @@ def a_partition_has_three_spellings_and_a_topic_comes_first(kraft):
     kraft("topics", "create", f"{topic}-2", "-p", 1)
 
     def chosen(name):
-        resets = kraft.json("groups", "reset-offsets", topic, "--topic", name, "--to-earliest", "--dry-run")
+        resets = kraft.json("groups", "reset-offsets", topic, "--topic", name, "--to-earliest", "--create", "--dry-run")
         return [(it["topic"], it["partition"]) for it in resets]
     for name in [f"{topic}/1", f"{topic}:1", f"{topic}-1"]:
         assert chosen(name) == [(topic, 1)]

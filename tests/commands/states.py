@@ -157,7 +157,7 @@ class Scene:
             self.admin(f"kafka-topics --create --topic {topic} --replica-assignment {replicas}")
             self.admin(f"produce {topic}", b"a\nb\nc\n")
         for group, topic in GROUPS.items():
-            self.admin(f"groups reset-offsets {group} --topic {topic} --to-offset 1")
+            self.admin(f"groups reset-offsets {group} --topic {topic} --to-offset 1 --create")
         for line in ["users add leaver --password-file password", "users add stayer --password-file password",
                      "acls allow revoked read --topic orders", "quotas set --user freed producer_byte_rate=100000",
                      "schemas register orders-value text.avsc", "schemas register stale-value text.avsc"]:

@@ -44,7 +44,7 @@ def main():
     with OldKafka() as cluster:
         eventually("two brokers", lambda: subprocess.run([KRAFT, "topics", "create", "both", "-r2", *cluster.target],
                                                          capture_output=True, check=False).returncode == 0)
-        system = json.loads(cluster.kraft("health", "-o", "json"))["system"]
+        system = json.loads(cluster.kraft("health", "--waive", "unchecked-quorum", "-o", "json"))["system"]
         assert (system["vendor"], system["has_zookeeper"], system["caps_min_isr"]) == ("apache-kafka", True, True), system
         for broker in cluster.brokers:
             def kraft(line, broker=broker, **options):
@@ -53,7 +53,7 @@ def main():
             kraft(f"topics create {topic} -p2 -r1")
             kraft(f"produce {topic} -p0", input=b"a\nb\n")
             assert kraft(f"consume {topic} -g {topic} --from-beginning -e") == b"a\nb\n"
-            for line in [f"topics alter {topic} -r2", f"partitions move {topic}/0 --to 2,1", f"topics alter {topic} -p3", "health",
+            for line in [f"topics alter {topic} -r2", f"partitions move {topic}/0 --to 2,1", f"topics alter {topic} -p3", "health --waive unchecked-quorum",
                          "partitions elect", "balance --dry-run", "groups describe", f"groups reset-offsets {topic} --to-earliest"]:
                 kraft(line)
             kraft(f"users add user-{broker}", input=b"password\n")

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -238,7 +239,8 @@ impl Cluster {
             }
             _ => command.args(arguments),
         };
-        command.current_dir(self.dir.path()).stdin(Stdio::null());
+        // In the background a command asks nothing at the terminal of whoever runs the tests.
+        command.current_dir(self.dir.path()).stdin(Stdio::null()).process_group(0);
         command
     }
 

@@ -2,6 +2,7 @@
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::SocketAddr;
+use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Child, Command, Output, Stdio};
 use std::sync::OnceLock;
@@ -108,6 +109,10 @@ impl Local {
     pub fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(binary());
         command.args(arguments).current_dir(self.dir.path()).stdin(Stdio::null());
+        if arguments.first() != Some(&"up") {
+            // In the background a command asks nothing at the terminal of whoever runs the tests.
+            command.process_group(0);
+        }
         // An engine of containers ends when this directory is deleted.
         command.env("XDG_STATE_HOME", self.dir.path().join("state"));
         // A command that is given addresses does not look for certificates in the cluster's directory.

@@ -16,7 +16,7 @@ use kraft_peer::{Credentials, Pass};
 use kraft_sasl::oauth::unsigned;
 use kraft_sasl::{Jaas, JaasFile, JavaOptions, Mechanism, PLAIN_MODULE, SCRAM_MODULE};
 
-use kraft_output::{Context, Failure, notice};
+use kraft_output::{Context, Failure, warn};
 
 use self::keys::{PROTOCOL_KEY, value_of};
 pub use self::placeholders::{Providers, resolved, resolved_value};
@@ -148,7 +148,7 @@ fn pass(Security { tls, login }: &Security) -> Option<Pass> {
         user: user.clone(),
         password: password.clone(),
     };
-    let pass = Pass { tls: tls.clone(), login: login.as_deref().map(own), is_optional: false };
+    let pass = Pass { tls: tls.clone(), login: login.as_deref().map(own) };
     (tls.is_some() || login.is_some()).then_some(pass)
 }
 
@@ -157,8 +157,9 @@ pub fn properties(path: &Path) -> Result<Vec<(String, String)>, Failure> {
     let failed = || format!("cannot use {}", path.display());
     let text = read_properties(path).doing(failed)?;
     if text.lines().any(loses_backslash) {
-        notice(&format!(
-            r"warning: {}: unlike kcat, kraft reads \ in sasl.password as an escape; write \\ for a backslash",
+        // Still true: a wrong password makes the login fail.
+        warn(format!(
+            r"{}: unlike kcat, kraft reads \ in sasl.password as an escape; write \\ for a backslash",
             path.display()
         ));
     }
@@ -203,7 +204,8 @@ fn javas_login(value: Values<'_>) -> Result<Option<Login>, Invalid> {
     let (key, modules) = match value(JAAS) {
         Some(text) => {
             if let Some(warning) = Jaas::warning(&text) {
-                eprintln!("warning: {JAAS}: {warning}");
+                // Still true: a wrong password makes the login fail.
+                warn(format!("{JAAS}: {warning}"));
             }
             let jaas = Jaas::parse(&text).map_err(|why| Invalid::new(JAAS, why.to_string()))?;
             (JAAS, Some(vec![jaas]).filter(|_| has_token))

@@ -5,13 +5,15 @@
 //! Both take the effect from one list, [`Action`].
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, IsTerminal};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::io::{self, BufRead, BufReader, Write};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use kraft_client::guard::{self, Watch};
 pub use kraft_client::guard::{Action, Effect};
 use kraft_client::{Broker, ClusterMetadata};
 use kraft_output::{Context, Failure, notice, visible};
+use rustix::process::getpgrp;
+use rustix::termios::tcgetpgrp;
 
 pub const READ_ONLY_KEY: &str = "kraft.read.only";
 pub const CONFIRM_KEY: &str = "kraft.confirm";
@@ -59,20 +61,11 @@ struct State {
     evidence: Option<String>,
     /// This is the reason for which nothing may be changed, whatever the level.
     ban: Option<String>,
-    doubt: Doubt,
     /// This line is printed before the first change.
     announcement: Option<String>,
     /// The user has passed `--yes`, or has answered the question.
     has_consent: bool,
     has_refused: bool,
-}
-
-/// Whether the user may have meant another cluster.
-enum Doubt {
-    None,
-    /// The function returns the reason, if there is one. It takes time, so it runs only if needed.
-    Possible(Arc<dyn Fn() -> Option<String> + Send + Sync>),
-    Because(String),
 }
 
 /// What a broker, a controller, a registry or a directory has told of its cluster.
@@ -86,14 +79,13 @@ pub struct Sighting<'a> {
 
 type Watcher = Box<dyn FnMut(&Sighting<'_>) + Send>;
 
-static KEYBOARD: OnceLock<File> = OnceLock::new();
+type Rereader = Box<dyn FnMut() + Send>;
 
 const UNPROTECTED: State = State {
     level: Level::Open,
     cluster: String::new(),
     evidence: None,
     ban: None,
-    doubt: Doubt::None,
     announcement: None,
     has_consent: false,
     has_refused: false,
@@ -108,6 +100,11 @@ fn state() -> MutexGuard<'static, State> {
 fn watcher() -> MutexGuard<'static, Option<Watcher>> {
     static WATCHER: Mutex<Option<Watcher>> = Mutex::new(None);
     WATCHER.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn rereader() -> MutexGuard<'static, Option<Rereader>> {
+    static REREADER: Mutex<Option<Rereader>> = Mutex::new(None);
+    REREADER.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Returns the state for a change after which the clients have to consult it.
@@ -138,9 +135,16 @@ pub fn ban(reason: &str) {
     guarded_state().ban = Some(visible(reason));
 }
 
-/// Makes a destruction need consent if `reason` returns one, which it is asked once.
-pub fn doubt(reason: impl Fn() -> Option<String> + Send + Sync + 'static) {
-    guarded_state().doubt = Doubt::Possible(Arc::new(reason));
+/// Has `reread` called before each verdict, so that a profile which is written later counts, too.
+pub fn before_each_change(reread: impl FnMut() + Send + 'static) {
+    drop(guarded_state());
+    *rereader() = Some(Box::new(reread));
+}
+
+fn reread() {
+    if let Some(reread) = rereader().as_mut() {
+        reread();
+    }
 }
 
 /// Has the command find out whom it talks to, before each connection sends anything else.
@@ -151,6 +155,7 @@ pub fn watch(on_sighting: impl FnMut(&Sighting<'_>) + Send + 'static) {
 
 /// Returns whether the protection depends on the cluster's id.
 pub fn is_watched() -> bool {
+    reread();
     watcher().is_some()
 }
 
@@ -170,6 +175,7 @@ fn sight_brokers(metadata: &ClusterMetadata) {
 
 /// Ends the protection, for a command that goes on with a temporary cluster of its own.
 pub fn lift() {
+    *rereader() = None;
     *watcher() = None;
     *state() = UNPROTECTED;
 }
@@ -189,29 +195,24 @@ pub fn has_consent() -> bool {
     state().has_consent
 }
 
-/// Has the answers read from the process's terminal, because standard input is a file of the command.
-pub fn answer_beside_input() {
-    if io::stderr().is_terminal()
-        && let Ok(terminal) = File::open("/dev/tty")
-    {
-        KEYBOARD.get_or_init(|| terminal);
-    }
+/// The process's terminal, wherever its input and output go.
+fn terminal() -> io::Result<File> {
+    File::options().read(true).write(true).open("/dev/tty")
 }
 
-/// Returns whether somebody can answer [`ask`].
+/// Returns whether somebody can answer [`ask`]. A job in the background would be stopped by its question.
 pub fn can_ask() -> bool {
-    KEYBOARD.get().is_some() || io::stdin().is_terminal() && io::stderr().is_terminal()
+    terminal().is_ok_and(|terminal| tcgetpgrp(terminal) == Ok(getpgrp()))
 }
 
 /// Asks at the terminal, and returns the answer in lower case.
 pub fn ask(question: &str) -> Result<String, Failure> {
-    eprint!("{} ", visible(question));
     let mut answer = String::new();
-    let read = match KEYBOARD.get() {
+    let read = terminal().and_then(|mut terminal| {
+        write!(terminal, "{} ", visible(question))?;
         // A terminal gives one line for each read, so the buffer takes no later answer.
-        Some(terminal) => BufReader::new(terminal).read_line(&mut answer),
-        None => io::stdin().read_line(&mut answer),
-    };
+        BufReader::new(terminal).read_line(&mut answer)
+    });
     match read.doing(|| "cannot read the answer".to_owned())? {
         0 => {
             Err(Failure::new("nothing is changed").because("the input has ended without an answer"))
@@ -222,6 +223,7 @@ pub fn ask(question: &str) -> Result<String, Failure> {
 
 /// Returns the level that is left after the user's consent.
 pub fn level() -> Level {
+    reread();
     state().level_left()
 }
 
@@ -239,22 +241,13 @@ pub fn has_refused() -> bool {
     state().has_refused
 }
 
-/// Returns the state for a verdict on this effect, with a doubt settled if the verdict needs that.
-fn state_for(effect: Effect) -> MutexGuard<'static, State> {
+/// Returns the state for a verdict on a change.
+fn state_for_change() -> MutexGuard<'static, State> {
+    reread();
     let mut known = state();
     if let Some(line) = known.announcement.take() {
         notice(&line);
     }
-    let matters = effect == Effect::Destroys && known.level_left() == Level::Confirm;
-    let reason = match &known.doubt {
-        Doubt::Possible(reason) if matters => Arc::clone(reason),
-        _ => return known,
-    };
-    // The function uses clients, which consult the state.
-    drop(known);
-    let doubt = reason().map_or(Doubt::None, |reason| Doubt::Because(visible(&reason)));
-    let mut known = state();
-    known.doubt = doubt;
     known
 }
 
@@ -264,29 +257,21 @@ impl State {
             _ if self.ban.is_some() => Level::ReadOnly,
             Level::ReadOnly => Level::ReadOnly,
             _ if self.has_consent => Level::Open,
-            Level::Open if matches!(self.doubt, Doubt::None) => Level::Open,
-            _ => Level::Confirm,
+            level => level,
         }
     }
 
     fn refusal(&self, effect: Effect) -> Option<String> {
         let cluster = &self.cluster;
         let evidence = self.evidence.as_ref().map(|text| format!(". {text}")).unwrap_or_default();
-        Some(match (self.level_left(), &self.doubt) {
+        Some(match self.level_left() {
             _ if self.ban.is_some() => return self.ban.clone(),
-            (Level::ReadOnly, _) => format!("{cluster} is read-only ({READ_ONLY_KEY}){evidence}"),
-            (Level::Open, _) => return None,
-            _ if effect == Effect::Changes => return None,
-            (_, Doubt::Because(reason)) => format!("it needs --yes for this, because {reason}"),
-            _ => format!("{cluster} needs --yes for this ({CONFIRM_KEY}){evidence}"),
+            Level::ReadOnly => format!("{cluster} is read-only ({READ_ONLY_KEY}){evidence}"),
+            Level::Confirm if effect == Effect::Destroys => {
+                format!("{cluster} needs --yes for this ({CONFIRM_KEY}){evidence}")
+            }
+            Level::Confirm | Level::Open => return None,
         })
-    }
-
-    fn question(&self, what: &str) -> String {
-        match &self.doubt {
-            Doubt::Because(reason) => format!("{reason}: {what}? [y/N]"),
-            _ => format!("{}: {what}? [y/N]", self.cluster),
-        }
     }
 }
 
@@ -294,7 +279,7 @@ impl State {
 ///
 /// A dry run passes, and [`check`] sees to it that it changes nothing.
 pub fn before_change(effect: Effect, what: &str, is_dry_run: bool) -> Result<(), Failure> {
-    let mut state = state_for(if is_dry_run { Effect::Changes } else { effect });
+    let mut state = state_for_change();
     let Some(why) = state.refusal(effect) else { return Ok(()) };
     let is_read_only = state.level_left() == Level::ReadOnly;
     if is_dry_run {
@@ -310,7 +295,7 @@ pub fn before_change(effect: Effect, what: &str, is_dry_run: bool) -> Result<(),
     if !can_ask() {
         return Err(failure.next("pass --yes, or run the command at a terminal, where it asks"));
     }
-    if !["y", "yes"].contains(&ask(&state.question(what))?.as_str()) {
+    if !["y", "yes"].contains(&ask(&format!("{}: {what}? [y/N]", state.cluster))?.as_str()) {
         return Err(failure.because("the answer was not 'yes'"));
     }
     state.has_consent = true;
@@ -319,7 +304,7 @@ pub fn before_change(effect: Effect, what: &str, is_dry_run: bool) -> Result<(),
 
 /// The error says why a request with this effect may not be sent.
 pub fn check(effect: Effect) -> Result<(), String> {
-    let mut state = state_for(effect);
+    let mut state = state_for_change();
     let refusal = state.refusal(effect);
     state.has_refused |= refusal.is_some();
     refusal.map_or(Ok(()), Err)

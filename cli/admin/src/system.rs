@@ -8,7 +8,7 @@ use std::fmt;
 use kraft_client::{Client, ClientError, Features, Introduction};
 use kraft_model::metadata::config::MIN_INSYNC_REPLICAS;
 use kraft_model::metadata::{FORMAT_FEATURE, METADATA_VERSION_FEATURE};
-use kraft_output::{Context, Failure, counted, notice, visible};
+use kraft_output::{Context, Failure, counted, visible, warn};
 use serde::{Serialize, Serializer};
 
 pub const ELR_FEATURE: &str = "eligible.leader.replicas.version";
@@ -48,6 +48,9 @@ pub enum Vendor {
     ApacheKafka,
     ConfluentCloud,
     Redpanda,
+    /// It has Kafka's code, but keeps the records in shared storage instead of replicas.
+    #[serde(rename = "automq")]
+    AutoMq,
     #[default]
     Unknown,
 }
@@ -104,6 +107,8 @@ impl Vendor {
             Vendor::Kraft
         } else if id.starts_with("redpanda.") {
             Vendor::Redpanda
+        } else if supports("automq.version") {
+            Vendor::AutoMq
         } else if id.starts_with("lkc-") {
             Vendor::ConfluentCloud
         } else if has_quorum || serves(LEADER_AND_ISR) {
@@ -144,7 +149,7 @@ impl System {
                 shows_isr: No,
                 ..unknown
             },
-            Vendor::ConfluentCloud | Vendor::Unknown => unknown,
+            Vendor::AutoMq | Vendor::ConfluentCloud | Vendor::Unknown => unknown,
         }
     }
 
@@ -221,7 +226,8 @@ impl System {
     /// Warns if the ISRs that a command shows or waits for are known to mean nothing.
     pub fn warn_of_hidden_isr(&self) {
         if let Some(doubt) = self.doubt_of_isr().filter(|_| self.shows_isr == Fact::No) {
-            notice(&format!("warning: {doubt}"));
+            // Still true: the command shows or awaits what the brokers report. `kraft health` has a gap here.
+            warn(doubt);
         }
     }
 }
@@ -235,6 +241,7 @@ impl fmt::Display for System {
             Vendor::ApacheKafka => "Apache Kafka",
             Vendor::ConfluentCloud => "Confluent Cloud",
             Vendor::Redpanda => "Redpanda",
+            Vendor::AutoMq => "AutoMQ",
             Vendor::Unknown => "this system",
         })
     }
@@ -280,6 +287,8 @@ mod tests {
         check(system("redpanda.1", 13, &KRAFT_APIS, &[]), Vendor::Redpanda, [No; 4]);
         let cloud = system("lkc-1", 13, &KRAFT_APIS, &[METADATA_VERSION_FEATURE]);
         check(cloud, Vendor::ConfluentCloud, [CannotTell; 4]);
+        let features = [METADATA_VERSION_FEATURE, "automq.version"];
+        check(system(ID, 11, &KRAFT_APIS, &features), Vendor::AutoMq, [CannotTell; 4]);
     }
 
     #[test]

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_client::Client;
-use kraft_output::{notice, visible};
+use kraft_output::warn;
 
 /// Words with at most so many letters resemble each other by chance, as `eu` and `au` do.
 const SHORT_WORD: usize = 3;
@@ -133,13 +133,14 @@ fn without_style(name: &str) -> String {
     plain
 }
 
-pub fn warn<'a>(kind: &str, name: &str, known: impl Iterator<Item = &'a String>) {
+pub fn warn_of<'a>(kind: &str, name: &str, known: impl Iterator<Item = &'a String>) {
     warn_of_each(kind, &[name], &Known::of(known.map(String::as_str)));
 }
 
 fn warn_of_each(kind: &str, names: &[&str], known: &Known<'_>) {
     for warning in names.iter().filter_map(|name| known.warning(kind, name)) {
-        notice(&visible(&format!("warning: {warning}")));
+        // Still true: the command takes the name as the user has written it.
+        warn(warning);
     }
 }
 

@@ -52,6 +52,16 @@ pub(crate) fn with_unit(key: &str, value: &str) -> String {
     units.iter().find_map(exact).unwrap_or(value.to_owned())
 }
 
+/// Returns the value of a broker's key in the unit of the topics' key.
+pub(crate) fn in_unit_of_topics(key: &str, value: &str) -> Option<String> {
+    let unit: i64 = match key.rsplit('.').next() {
+        Some("hours") => 3_600_000,
+        Some("minutes") => 60_000,
+        _ => return Some(value.to_owned()),
+    };
+    Some(value.trim().parse::<i64>().ok()?.checked_mul(unit)?.max(-1).to_string())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -187,16 +187,17 @@ impl Consumer {
         }
     }
 
-    /// After OFFSET_OUT_OF_RANGE: moves the positions that are outside their logs to `start`.
+    /// After OFFSET_OUT_OF_RANGE: moves the positions that are beyond their logs to `start`.
+    /// One that retention has overtaken goes on with the first record that is left.
     pub async fn reset(&mut self, start: Start) -> Result<(), ClientError> {
         let (client, topic) = (&self.client, &self.topic);
         let mut partitions: Vec<i32> = self.positions.keys().copied().collect();
         let firsts = client.earliest_offsets(topic, &partitions).await?;
         let ends = client.latest_offsets(topic, &partitions).await?;
-        partitions.retain(|index| {
-            let position = self.positions.get(index);
-            position < firsts.get(index) || position > ends.get(index)
-        });
+        for (index, position) in &mut self.positions {
+            *position = firsts.get(index).map_or(*position, |first| *first.max(position));
+        }
+        partitions.retain(|index| self.positions.get(index) > ends.get(index));
         self.positions.extend(client.start_offsets(topic, &partitions, start).await?);
         Ok(())
     }

@@ -12,7 +12,7 @@ use kraft_model::access::{
     Permission, Principal, ResourceType,
 };
 use kraft_model::collect::CollectByInsert;
-use kraft_output::{Failure, OutputArgs, notice, table, visible};
+use kraft_output::{Failure, OutputArgs, table, warn};
 
 /// Show and change what users may do
 ///
@@ -153,9 +153,10 @@ pub fn run(args: &AclsArgs) -> Result<(), Failure> {
                     let principal = Some(written.to_owned());
                     rows = acls::list(&client, &AclFilter { principal, ..filter }).await?;
                     if !rows.is_empty() {
-                        notice(&visible(&format!(
-                            "warning: User:{written} has no such ACL, so these are those of {written}; 'acls remove' selects them with --principal"
-                        )));
+                        // Still true: each row has its principal as it is stored.
+                        warn(format!(
+                            "User:{written} has no such ACL, so these are those of {written}; 'acls remove' selects them with --principal"
+                        ));
                     }
                 }
                 args.output.answer(&rows, |rows| text(rows, None))
@@ -183,13 +184,15 @@ async fn add(
 ) -> Result<(), Failure> {
     let added = new.acls(permission);
     for doubt in added.iter().flat_map(acls::doubts).collect_by_insert::<BTreeSet<_>>() {
-        notice(&format!("warning: {doubt}"));
+        // Still true: the table has the ACLs as they are stored.
+        warn(doubt);
     }
     if has_unknown_type(&new.user) {
-        notice(&visible(&format!(
-            "warning: '{0}' counts as a user's name, so the principal is User:{0}; 'kraft apply' takes principals of any type",
+        // Still true: the table has the ACLs as they are stored.
+        warn(format!(
+            "'{0}' counts as a user's name, so the principal is User:{0}; 'kraft apply' takes principals of any type",
             new.user
-        )));
+        ));
     }
     let what = format!(
         "add ACLs that {} something to {}",
@@ -224,8 +227,9 @@ async fn remove(
     if filter.permission.is_none()
         && rows.iter().any(|row| row.permission == Permission::Deny.name())
     {
-        notice(
-            "warning: a DENY is among them, without which its user may do more. --allow selects only the others",
+        // Still true: the filter selects it, and the table has it.
+        warn(
+            "a DENY is among them, without which its user may do more. --allow selects only the others",
         );
     }
     args.output.answer(&rows, |rows| {
@@ -286,9 +290,10 @@ impl Selection {
         let Some(written) = self.user_as_principal() else { return Ok(()) };
         let other = AclFilter { principal: Some(written.to_owned()), ..filter.clone() };
         if !acls::list(client, &other).await?.is_empty() {
-            notice(&visible(&format!(
-                "warning: --user selects User:{written}, so the ACLs of {written} stay; --principal selects those"
-            )));
+            // Still true: the table has all that the filter selects.
+            warn(format!(
+                "--user selects User:{written}, so the ACLs of {written} stay; --principal selects those"
+            ));
         }
         Ok(())
     }

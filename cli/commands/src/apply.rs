@@ -14,7 +14,7 @@ use kraft_admin::system::System;
 use kraft_admin::{block_on, protection};
 use kraft_client::Client;
 use kraft_local::target::{Effect, Target};
-use kraft_output::{Failure, Format, OutputArgs, counted, line, notice, visible};
+use kraft_output::{Failure, Format, OutputArgs, Waivers, counted, line, notice, visible, warn};
 use serde_json::{Value, json};
 
 use crate::moving::MoveArgs;
@@ -24,7 +24,7 @@ const SHOWN_NAMES: usize = 3;
 
 /// Print the topics, their settings, the ACLs and the quotas of a cluster as YAML, for 'kraft apply'
 ///
-/// What you may not read is named in a warning and in a comment. Internal topics are left out.
+/// If you may not read a part, a comment names it, and the exit code is 1. Internal topics are left out.
 ///
 /// JSON: {topics: [{name, partitions, replication_factor, config}], acls, quotas, owns}, which 'kraft apply' reads, too.
 #[derive(Debug, clap::Args)]
@@ -37,6 +37,8 @@ pub struct ExportArgs {
     #[arg(long, value_name = "PATTERN")]
     topics: Option<String>,
     #[command(flatten)]
+    waivers: Waivers,
+    #[command(flatten)]
     target: Target,
     #[command(flatten)]
     output: OutputArgs,
@@ -45,8 +47,8 @@ pub struct ExportArgs {
 /// Make the topics, their settings, the ACLs and the quotas of a cluster match a file
 ///
 /// It shows the differences, and checks all of them before it makes any. What only the cluster has stays, unless
-/// --delete names it and the file owns it. At a terminal it asks for each deletion. If it suspects a typing error, an
-/// unfilled template or that you lock yourself out, it deletes only with --yes. 'kraft export' prints such a file.
+/// --delete names it and the file owns it. At a terminal it asks for each deletion. Without one it needs --yes,
+/// unless the file has 'owns:' and no typing error, unfilled template or lockout is suspected. 'kraft export' prints such a file.
 ///
 /// JSON: {changes: [{action, what, made, outcome}], undeclared: [{part, name, kept}]}; 'action' is create, alter or
 /// delete; 'outcome' is made, not-made, declined or unknown; 'kept' is without-delete, not-owned or of-tool.
@@ -56,9 +58,11 @@ pub struct ApplyArgs {
     /// They add up; - is standard input
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// Only compare. The exit code is 3 if there is something to change
+    /// Only compare. The exit code is 3 if there is something to change, and 1 if not all can be compared
     #[arg(long, conflicts_with = "dry_run")]
     check: bool,
+    #[command(flatten)]
+    waivers: Waivers,
     /// Delete the items that the files own but do not list. Kinds: topics,settings,acls,quotas
     #[arg(long, value_name = "PARTS", value_delimiter = ',', value_parser = part)]
     delete: Vec<Part>,
@@ -90,40 +94,32 @@ pub fn export(args: &ExportArgs) -> Result<(), Failure> {
     if let Some(start) = pattern.and_then(|pattern| pattern.strip_suffix(".*"))
         && start.ends_with(char::is_alphanumeric)
     {
-        notice(&visible(&format!(
-            "warning: --topics is a regular expression, so the file also owns '{start}x'. \
+        // Still true: the file has the expression, and owns what that matches.
+        warn(format!(
+            "--topics is a regular expression, so the file also owns '{start}x'. \
              For the names that begin with '{start}.', pass '{start}\\..*'"
-        )));
+        ));
     }
-    let mut comments = String::new();
-    for gap in gaps {
-        notice(&format!("warning: {gap}"));
-        comments += &format!("# {}\n", visible(&gap));
-    }
+    let comments = String::from_iter(gaps.iter().map(|gap| format!("# {}\n", visible(&gap.what))));
     let answer = declaration.to_json();
     if pattern.is_some() && answer["topics"] == json!([]) {
-        notice("warning: --topics matches the whole name of no topic");
+        // Still true: the file lists all topics that match.
+        warn("--topics matches the whole name of no topic");
     }
-    args.output.answer(&answer, |_| format!("{comments}{}", declaration.to_yaml()))
+    let shown = args.output.answer(&answer, |_| format!("{comments}{}", declaration.to_yaml()));
+    args.waivers.require(gaps, "the export is incomplete").and(shown)
 }
 
 pub fn apply(args: &ApplyArgs) -> Result<(), Failure> {
     let wanted = Declaration::read(&args.files)?;
     wanted.check_deletable(&args.delete)?;
-    if args.files.iter().any(|file| file.as_os_str() == "-" || file.as_os_str() == "/dev/stdin") {
-        protection::answer_beside_input();
-    }
     let client = args.target.client()?;
     block_on(async {
         let system = System::of(&client).await?;
         let present = Observed::of(&client, &system, &wanted, &args.delete).await?;
-        if let Some(blind_spot) = present.blind_spot() {
-            if args.check {
-                return Err(Failure::new("cannot compare the file with the cluster")
-                    .because(blind_spot)
-                    .next("that needs the permission Describe on each topic of the file"));
-            }
-            notice(&visible(&format!("warning: {blind_spot}")));
+        if let Some(blind_spot) = present.blind_spot().filter(|_| !args.check) {
+            // Still true: the topic counts as missing, and a creation that the brokers refuse is an error.
+            warn(blind_spot);
         }
         let difference = Difference::between(&wanted, &present, &args.delete)?;
         if args.output.output == Format::Table {
@@ -135,9 +131,16 @@ pub fn apply(args: &ApplyArgs) -> Result<(), Failure> {
         doubts.print();
         let run = Run::new(&client, &system, &wanted, &args.delete, &difference.steps);
         let result = match difference.steps.len() {
+            _ if args.check => {
+                let is_known =
+                    |step: &Step| !step.change.topic().is_some_and(|name| present.is_hidden(name));
+                let judgement = args
+                    .waivers
+                    .judge(difference.steps.iter().any(is_known), present.gaps(&wanted));
+                judgement.conclude("cannot compare the file with the cluster")
+            }
             0 => Ok(()),
-            _ if args.check => Err(Failure::Violation),
-            _ => carry_out(args, &client, &run, &doubts).await,
+            _ => carry_out(args, &client, &wanted, &run, &doubts).await,
         };
         let outcomes = run.outcomes();
         let shown = args.output.answer(&json_of(&difference, &outcomes), |_| {
@@ -150,6 +153,7 @@ pub fn apply(args: &ApplyArgs) -> Result<(), Failure> {
 async fn carry_out(
     args: &ApplyArgs,
     client: &Client,
+    wanted: &Declaration,
     run: &Run<'_>,
     doubts: &Doubts,
 ) -> Result<(), Failure> {
@@ -165,7 +169,9 @@ async fn carry_out(
     if args.moving.dry_run {
         return Ok(());
     }
-    if !has_yes && protection::can_ask() {
+    if !has_yes && !protection::can_ask() {
+        Doubts::demand_boundary(wanted, &steps)?;
+    } else if !has_yes {
         ask_for_deletions(run, doubts)?;
         // New replicas may count on a setting that now stays.
         if run.steps().len() < steps.len() {
@@ -251,7 +257,9 @@ fn conclusion(args: &ApplyArgs, outcomes: &[(&Step, Outcome)], has_succeeded: bo
         Vec::from_iter(steps.map(|(step, _)| format!("\n  {}", visible(&line_of(step)))))
     };
     let (made, unknown) = (listed(Outcome::Made), listed(Outcome::Unknown));
-    if outcomes.is_empty() {
+    if outcomes.is_empty() && !has_succeeded {
+        "no difference is known".to_owned()
+    } else if outcomes.is_empty() {
         "nothing to change".to_owned()
     } else if args.check {
         format!("{changes} needed")

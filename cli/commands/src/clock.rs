@@ -6,8 +6,8 @@ use kraft_base::faults::Compacted;
 use kraft_client::Client;
 use kraft_formats::moment::duration_ms;
 use kraft_local::cluster;
-use kraft_local::target::{Action, Dir, Target};
-use kraft_output::{Context, Failure, OutputArgs, duration, notice, table};
+use kraft_local::target::{Action, Consent, Dir, Effect, Target};
+use kraft_output::{Context, Failure, OutputArgs, command, duration, table};
 use kraft_text::date::DAY_MS;
 use serde_json::json;
 
@@ -20,6 +20,8 @@ pub struct ClockArgs {
     command: ClockCommand,
     #[command(flatten)]
     dir: Dir,
+    #[command(flatten)]
+    consent: Consent,
     #[command(flatten)]
     output: OutputArgs,
 }
@@ -50,6 +52,11 @@ fn time(text: &str) -> Result<u64, String> {
 
 pub fn run(args: &ClockArgs) -> Result<(), Failure> {
     let ClockCommand::Advance { time, timeout_ms } = args.command;
+    args.dir.before_change(
+        Effect::Destroys,
+        "advance the clock, which expires records",
+        args.consent,
+    )?;
     let total = cluster::advance(
         &args.dir.dir,
         &args.dir.running()?,
@@ -82,7 +89,10 @@ pub(crate) async fn check_compaction(
         .remove(topic)
         .unwrap_or_default();
     if !policy.contains("compact") {
-        let next = format!("run 'kraft topics alter {topic} --set cleanup.policy=compact'");
+        let next = format!(
+            "run {:#}",
+            command!("kraft topics alter {} --set cleanup.policy=compact", topic)
+        );
         return Err(Failure::new(failed())
             .because(format!("its cleanup.policy is '{policy}'"))
             .next(next));
@@ -99,14 +109,15 @@ pub(crate) async fn compact(
     check_compaction(target, client, topic).await?;
     target.before_change(Action::Compact, &format!("compact '{topic}'"), false)?;
     let done = cluster::compact(&target.dir.dir, &target.dir.running()?, topic, target.timeout())?;
-    if done.iter().any(|it| it.clean < it.end) {
-        notice(
-            "warning: some records are not compacted: they are within min.compaction.lag.ms, behind an open transaction \
-                or not replicated, or the cleaner is off or has failed, as on a full disk ('kraft logs' has the reason)",
-        );
-    }
+    let rest = done.iter().any(|it| it.clean < it.end).then(|| {
+        Failure::new("some records are not compacted").because(
+            "they are within min.compaction.lag.ms, behind an open transaction or not replicated, or the cleaner is off or has \
+             failed, as on a full disk ('kraft logs' has the reason)",
+        )
+    });
     let row =
         |it: &Compacted| vec![it.partition.to_string(), it.clean.to_string(), it.end.to_string()];
-    output
-        .answer(&done, |done| table(&["partition", "compacted below", "end"], done.iter().map(row)))
+    let columns = ["partition", "compacted below", "end"];
+    output.answer(&done, |done| table(&columns, done.iter().map(row)))?;
+    rest.map_or(Ok(()), Err)
 }

@@ -5,13 +5,14 @@ use std::path::{self, PathBuf};
 use kraft_admin::access::keys::{
     self, PROTOCOL_KEY, Properties, REGISTRY_KEY, SERVERS_KEY, merged, value_of,
 };
+use kraft_admin::access::resolved_value;
 use kraft_admin::access::{Access, properties};
 use kraft_admin::block_on;
 use kraft_admin::protection::{CONFIRM_KEY, ID_KEY, Level, READ_ONLY_KEY};
 use kraft_local::named_clusters::{self, Profile};
 use kraft_local::target::{Choice, Target, addresses};
 use kraft_output::{
-    Context, Failure, OutputArgs, list, notice, or_dash, table, visible, without_secrets,
+    Context, Failure, OutputArgs, command, list, notice, or_dash, table, warn, without_secrets,
 };
 use kraft_sasl::oauth::file_path;
 use serde::Serialize;
@@ -218,7 +219,8 @@ async fn test(name: &str, timeout_ms: u64, output: OutputArgs) -> Result<(), Fai
     // Metadata lists a broker for a while after it is fenced.
     let registered = client.describe_cluster().await.doing(failed)?.brokers;
     for fenced in registered.iter().filter(|broker| broker.is_fenced) {
-        notice(&format!("warning: broker {} is fenced, and is not tested", fenced.broker_id.0));
+        // Still true: no client is sent to a fenced broker, and the table does not have it.
+        warn(format!("broker {} is fenced, and is not tested", fenced.broker_id.0));
         metadata.brokers.remove(&fenced.broker_id.0);
     }
     // The addresses that brokers advertise may fail although the bootstrap server answers.
@@ -267,15 +269,24 @@ fn add(args: &AddArgs) -> Result<Edited<'_>, Failure> {
         addresses(brokers, SERVERS_KEY)?;
     }
     if all.iter().any(|(_, value)| value.contains("${")) {
-        notice(&format!("the profile has placeholders: 'kraft clusters test {name}' checks it"));
+        notice(&format!(
+            "the profile has placeholders: {:#} checks it",
+            command!("kraft clusters test {}", name)
+        ));
     } else {
         Access::of(&all, source)?;
     }
     let level = Level::of(&all, source)?;
+    let is_unknown =
+        resolved_value(&all, SERVERS_KEY).is_some_and(|brokers| brokers.contains("${"));
+    if level > Level::Open && is_unknown && value_of(&all, ID_KEY).is_none() {
+        return Err(Failure::usage(failed)
+            .because("the placeholder in its address has no value, so the profile would protect no cluster")
+            .next(format!("set that variable or write that file, or pass -X {ID_KEY}=ID")));
+    }
     if Profile::load(name).is_ok_and(|old| old.level > level) {
-        notice(
-            "warning: the new profile does not have the --read-only or --confirm of the old one",
-        );
+        // Still true: --replace asks for a profile with only the new options.
+        warn("the new profile does not have the --read-only or --confirm of the old one");
     }
     keys::warn_of_ignored(&all);
     if !args.dry_run {
@@ -293,11 +304,13 @@ fn learn_id(name: &str) {
     let (cluster, timeout_ms) = (Some(name.to_owned()), Some(LEARNING_MS));
     if let Err(failure) = Target::of(Choice { cluster, timeout_ms, ..Choice::default() }).identify()
     {
-        notice(&visible(&format!(
-            "warning: the cluster's id is unknown, so only its addresses are protected: {}. \
-             'kraft clusters test {name}' learns it, as does any command with --cluster {name}",
-            failure.reason()
-        )));
+        // Still true: its addresses are known, and protected.
+        warn(format!(
+            "the cluster's id is unknown, so only its addresses are protected: {}. \
+             {:#} learns it, as does any command with its name",
+            failure.reason(),
+            command!("kraft clusters test {}", name)
+        ));
     }
 }
 
@@ -358,10 +371,8 @@ fn remove(name: &str, dry_run: bool) -> Result<Edited<'_>, Failure> {
         std::fs::remove_file(&file).doing(failed)?;
         named_clusters::forget_id(&file)?;
         if let Ok(line) = Profile::load(name) {
-            notice(&format!(
-                "warning: {} still has this name, without protection",
-                line.file.display()
-            ));
+            // Still true: the profile that the user has named is removed.
+            warn(format!("{} still has this name, without protection", line.file.display()));
         }
     }
     Ok(Edited { name, file, dry_run })

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use kraft_docker::NewCluster;
 use kraft_local::cluster::{Cluster, READY_LIMIT, wait_until_ready};
-use kraft_output::{Failure, notice};
+use kraft_output::{Failure, warn};
 use kraft_page::{Site, Ui};
 
 use crate::new_cluster::NewClusterArgs;
@@ -23,7 +23,8 @@ pub(crate) fn leave_terminal() -> Result<(), Failure> {
 
 /// The page gets any port, because a container may be about to publish its usual one.
 pub(crate) fn serve_page(dir: &Path) -> Result<u16, Failure> {
-    Ok(Ui::start(Site::local(dir.to_owned(), Cluster::load(dir)?), 0)?.port)
+    Ok(Ui::start(Site { is_public: true, ..Site::local(dir.to_owned(), Cluster::load(dir)?) }, 0)?
+        .port)
 }
 
 /// Waits for a cluster, and gives it the topics, schemas and fixture of the options. Returns `None` if it is removed first.
@@ -45,8 +46,9 @@ pub(crate) async fn fill(
         if is_removed() {
             let brokers = new.most_brokers();
             if brokers > 0 && brokers < needed {
-                notice(&format!(
-                    "warning: clients of a container cluster were kept waiting, because it had only {brokers} of the {needed} brokers \
+                // Still true: no client has got in, so a test that needs one fails.
+                warn(format!(
+                    "clients of a container cluster were kept waiting, because it had only {brokers} of the {needed} brokers \
                      that its topics need (default.replication.factor)"
                 ));
             }

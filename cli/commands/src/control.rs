@@ -6,7 +6,7 @@ use kraft_local::cluster::{
     self, Accident, Cause, Cluster, Node, NodeOrder, NodeState, ProcessId, Signal, Stat,
     SupervisorState, diagnose, has_come_up, not_running, note_fault, resume_all,
 };
-use kraft_local::target::Dir;
+use kraft_local::target::{Consent, Dir, Effect};
 use kraft_output::{Failure, counted, line, size};
 
 use super::select::{Select, node};
@@ -38,6 +38,8 @@ pub struct KillArgs {
     lose_disk: bool,
     #[command(flatten)]
     dir: Dir,
+    #[command(flatten)]
+    consent: Consent,
 }
 
 /// Pause the processes of nodes (SIGSTOP): they keep their connections and do not respond
@@ -74,6 +76,11 @@ pub fn kill(args: &KillArgs) -> Result<(), Failure> {
     let ids = args.select.find(&args.dir)?;
     let lost_disk = args.lose_disk.then_some(Accident::LostDisk);
     let accident = lost_disk.or(args.power_failure.then_some(Accident::PowerFailure));
+    args.dir.before_change(
+        Effect::destroys_if(accident.is_some()),
+        "kill the nodes",
+        args.consent,
+    )?;
     for killed in cluster::kill(&args.dir.dir, &ids, accident, args.stay_down)? {
         let loss = match accident {
             None => String::new(),
@@ -101,6 +108,7 @@ fn processes(
 }
 
 pub fn pause(args: &PauseArgs) -> Result<(), Failure> {
+    args.dir.before_fault()?;
     for (id, process) in processes(&args.dir, args.select.find(&args.dir)?)? {
         if !process.send(Signal::STOP)? {
             return Err(not_running(id));

@@ -7,7 +7,7 @@ use kraft_docker::Home;
 use kraft_local::cluster::{
     Cluster, NodeState, ProcessId, Signal, Stat, SupervisorState, end, is_supervised,
 };
-use kraft_local::target::Dir;
+use kraft_local::target::{Consent, Dir, Effect};
 use kraft_output::{Context, Failure, line};
 
 /// The supervisor's own limits for brokers and controllers, and a little more.
@@ -18,6 +18,8 @@ const SUPERVISOR_LIMIT: Duration = Duration::from_secs(50);
 pub struct DownArgs {
     #[command(flatten)]
     dir: Dir,
+    #[command(flatten)]
+    consent: Consent,
     /// Kill the nodes at once
     #[arg(long)]
     force: bool,
@@ -55,6 +57,7 @@ pub fn run(args: &DownArgs) -> Result<(), Failure> {
     }
     let dir = &args.dir.dir;
     if args.delete {
+        args.dir.before_change(Effect::Destroys, "delete the cluster", args.consent)?;
         return delete(dir, args.force);
     }
     let has_run = stop(dir, args.force)?;

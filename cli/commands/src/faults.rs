@@ -101,6 +101,7 @@ fn error_code(name: &str) -> Result<ErrorCode, String> {
 }
 
 pub fn cut(args: &CutArgs) -> Result<(), Failure> {
+    args.dir.before_fault()?;
     let found: Vec<i32> = args.select.find(&args.dir)?.into_iter().collect();
     let cluster = args.dir.running()?;
     found.iter().try_for_each(|id| cluster.node(*id).map(drop))?;
@@ -125,6 +126,7 @@ pub fn cut(args: &CutArgs) -> Result<(), Failure> {
 }
 
 pub fn slow(args: &SlowArgs) -> Result<(), Failure> {
+    args.dir.before_fault()?;
     let SlowArgs { select, delay, dir } = args;
     let found = select.find(dir)?;
     let cluster = dir.running()?;
@@ -140,6 +142,7 @@ pub fn slow(args: &SlowArgs) -> Result<(), Failure> {
 }
 
 pub fn answer(args: &AnswerArgs) -> Result<(), Failure> {
+    args.dir.before_fault()?;
     let (api, error, times) = (args.api, args.error, args.times);
     let is_of_registry = FaultyApi::OF_REGISTRY.contains(&api);
     if is_of_registry && REGISTRY_ERRORS.iter().all(|it| it.0 != error) {
@@ -166,6 +169,7 @@ pub fn answer(args: &AnswerArgs) -> Result<(), Failure> {
 }
 
 pub fn hold(args: &HoldArgs) -> Result<(), Failure> {
+    args.dir.before_fault()?;
     let of = args.of.as_ref().map(|of| subject(&args.dir, "hold", of, args.api.is_of_topic()));
     let (name, partition) = of.transpose()?.unzip();
     let hold =

@@ -12,7 +12,7 @@ use kraft_client::Client;
 use kraft_formats::moment;
 use kraft_local::target::{Action, Target};
 use kraft_model::metadata::config::duration_ms as iso_duration_ms;
-use kraft_output::{Failure, OutputArgs, list, notice, or_dash, table, visible};
+use kraft_output::{Failure, OutputArgs, list, or_dash, table, visible};
 
 /// List, describe and delete consumer, share and streams groups, and reset their offsets
 ///
@@ -67,7 +67,10 @@ enum GroupsCommand {
         /// that the group has read]
         #[arg(long, value_name = "TOPIC[:PARTITIONS]")]
         topic: Vec<String>,
-        /// If the group does not exist, make it a share group
+        /// Create the group if it does not exist
+        #[arg(long)]
+        create: bool,
+        /// If the group does not exist, create it as a share group
         #[arg(long)]
         share: bool,
         #[command(flatten)]
@@ -155,7 +158,7 @@ pub fn run(args: &GroupsArgs) -> Result<(), Failure> {
             GroupsCommand::Delete { groups, dry_run } => {
                 delete(args, &client, groups.clone(), *dry_run).await
             }
-            GroupsCommand::ResetOffsets { group, topic, share, to, dry_run } => {
+            GroupsCommand::ResetOffsets { group, topic, create, share, to, dry_run } => {
                 let partitions = &selectors(topic)?;
                 let wanted = Wanted {
                     group,
@@ -165,7 +168,12 @@ pub fn run(args: &GroupsArgs) -> Result<(), Failure> {
                     dry_run: *dry_run,
                 };
                 let plan = reset::plan(&client, wanted).await?;
-                plan.warnings.iter().for_each(|text| notice(&visible(&format!("warning: {text}"))));
+                if plan.creates_group && !create && !share {
+                    return Err(Failure::new(format!("there is no group '{group}'"))
+                        .next("'kraft groups list' shows the groups; to give a new one its offsets, pass --create"));
+                }
+                // Still true: a partition without an offset has none to shift, and the table has all that changes.
+                plan.warnings.iter().for_each(kraft_output::warn);
                 let what = format!("reset the offsets of group '{group}'");
                 args.target.before_change(Action::ResetOffsets, &what, *dry_run)?;
                 let resets = plan.carry_out(&client).await?;

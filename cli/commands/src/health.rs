@@ -3,29 +3,31 @@
 use kraft_admin::block_on;
 use kraft_admin::health::{Controllers, Health, health};
 use kraft_admin::requests::watching::Watching;
-use kraft_admin::system::Fact;
 use kraft_local::cluster::{Cluster, Diagnosis, diagnose, with_causes};
 use kraft_local::target::Target;
 use kraft_output::{
-    Failure, OutputArgs, cluster_reminder, counted, notice, or_dash, size, visible,
+    Failure, Gap, Judgement, OutputArgs, Verdict, Waivers, cluster_reminder, counted, or_dash,
+    size, visible,
 };
 use serde::Serialize;
 
 /// Check a cluster's health, and show the command that fixes each problem
 ///
-/// The exit code is 0 without problems, 3 with some, and 1 if the cluster cannot be asked. Hints
-/// do not count. Without an active controller, brokers_alive counts the brokers that respond. A check that the
-/// cluster does not permit or offer becomes a hint whose kind begins with "unchecked-".
+/// The exit code is 0 without problems, 3 with some, and 1 if the cluster cannot be asked, or does not permit or offer
+/// a check. Such a gap is a hint whose kind begins with "unchecked-"; other hints do not count.
+/// Without an active controller, brokers_alive counts the brokers that respond.
 ///
-/// JSON: {healthy, brokers, brokers_alive, active_controller, partitions, size_bytes, problems:
+/// JSON: {healthy, verdict, gaps, waived, brokers, brokers_alive, active_controller, partitions, size_bytes, problems:
 /// [{kind, what, next, partitions, offsets: [{partition, broker, first, last}]}], hints, causes,
 /// system: {vendor, has_zookeeper, caps_min_isr, has_elr, shows_isr}}. The vendor is kraft, apache-kafka,
-/// confluent-cloud, redpanda or unknown, and a fact that the cluster does not show is null.
+/// confluent-cloud, redpanda, automq or unknown, and a fact that the cluster does not show is null.
 /// For a local cluster, 'causes' is as in 'kraft status'.
 #[derive(Debug, clap::Args)]
 pub struct HealthArgs {
     #[command(flatten)]
     watching: Watching,
+    #[command(flatten)]
+    waivers: Waivers,
     #[command(flatten)]
     target: Target,
     #[command(flatten)]
@@ -38,6 +40,19 @@ struct Answer {
     health: Health,
     /// What the files and processes of a local cluster show.
     causes: Diagnosis,
+    #[serde(flatten)]
+    judgement: Judgement,
+}
+
+impl Answer {
+    fn of(health: Health, causes: Result<Diagnosis, Failure>, waivers: &Waivers) -> Answer {
+        let unexamined = causes.as_ref().err().map(|failure| {
+            Gap::new("unchecked-nodes", format!("the nodes are not examined: {}", failure.reason()))
+        });
+        let judgement = waivers.judge(!health.healthy, health.gaps().chain(unexamined));
+        let health = Health { healthy: judgement.verdict() == Verdict::Held, ..health };
+        Answer { health, causes: causes.unwrap_or_default(), judgement }
+    }
 }
 
 pub fn run(args: &HealthArgs) -> Result<(), Failure> {
@@ -48,17 +63,13 @@ pub fn run(args: &HealthArgs) -> Result<(), Failure> {
     let ask = async || {
         let health = health(&client, &controllers).await;
         let Some(cluster) = local.as_ref().map(|cluster| cluster.latest(dir)) else {
-            return Ok(Answer { health: health?, causes: Diagnosis::default() });
+            return Ok(Answer::of(health?, Ok(Diagnosis::default()), &args.waivers));
         };
         let health = health.map_err(|failure| with_causes(failure, dir, &cluster))?;
-        let causes = diagnose(dir, &cluster).unwrap_or_else(|failure| {
-            notice(&format!("warning: the nodes are not examined: {}", failure.reason()));
-            Diagnosis::default()
-        });
-        Ok(Answer { health, causes })
+        Ok(Answer::of(health, diagnose(dir, &cluster), &args.waivers))
     };
     let answer = block_on(args.watching.show(args.output, async |_| ask().await, text))?;
-    if answer.health.healthy { Ok(()) } else { Err(Failure::Violation) }
+    answer.judgement.conclude("cannot tell whether the cluster is healthy")
 }
 
 fn controllers(target: &Target, local: Option<&Cluster>) -> Result<Controllers, Failure> {
@@ -73,18 +84,21 @@ fn controllers(target: &Target, local: Option<&Cluster>) -> Result<Controllers, 
     })
 }
 
-fn verdict(health: &Health) -> String {
-    match health.system.shows_isr {
-        _ if !health.healthy => "not healthy".to_owned(),
-        Fact::Yes => "healthy".to_owned(),
-        Fact::No | Fact::CannotTell => format!("healthy as far as {} shows", health.system),
+fn verdict(health: &Health, judgement: &Judgement) -> String {
+    match judgement.verdict() {
+        Verdict::Broken => "not healthy".to_owned(),
+        Verdict::NotJudged => "not judged".to_owned(),
+        Verdict::Held if health.gaps().next().is_some() => {
+            format!("healthy as far as {} shows", health.system)
+        }
+        Verdict::Held => "healthy".to_owned(),
     }
 }
 
-fn text(Answer { health, causes }: &Answer) -> String {
+fn text(Answer { health, causes, judgement }: &Answer) -> String {
     let mut text = format!(
         "{}: {} of {} {}, active controller {}, {}, {} on disks\n",
-        verdict(health),
+        verdict(health, judgement),
         health.brokers_alive,
         counted(health.brokers, "broker"),
         if health.is_leaderless() { "responding" } else { "up" },

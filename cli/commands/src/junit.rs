@@ -1,5 +1,7 @@
 //! A suite of test cases as JUnit XML, for CI systems.
 
+use kraft_output::Judgement;
+
 use crate::xml::escaped;
 
 /// What a test case contains.
@@ -29,6 +31,7 @@ pub(crate) struct Suite {
     failures: usize,
     errors: usize,
     skipped: usize,
+    seconds: f64,
 }
 
 impl Suite {
@@ -37,16 +40,35 @@ impl Suite {
     }
 
     pub(crate) fn document(self) -> String {
-        let Suite { command, cases_xml, tests, failures, errors, skipped } = self;
+        let Suite { command, cases_xml, tests, failures, errors, skipped, seconds } = self;
         format!(
             "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
-             <testsuite name=\"kraft {command}\" tests=\"{tests}\" failures=\"{failures}\" errors=\"{errors}\" skipped=\"{skipped}\">\n\
+             <testsuite name=\"kraft {command}\" tests=\"{tests}\" failures=\"{failures}\" errors=\"{errors}\" skipped=\"{skipped}\" time=\"{seconds:.3}\">\n\
              {cases_xml}</testsuite>\n"
         )
     }
 
+    /// An error for each gap that is not waived.
+    pub(crate) fn add_gaps(&mut self, judgement: &Judgement) {
+        for gap in judgement.gaps() {
+            self.add(
+                gap.name,
+                0.0,
+                Body::Error {
+                    message: gap.what.clone(),
+                    text: gap.next.clone().unwrap_or_default(),
+                },
+            );
+        }
+    }
+
     pub(crate) fn add(&mut self, name: &str, seconds: f64, body: Body) {
+        self.add_to_class(&format!("kraft.{}", self.command), name, seconds, body);
+    }
+
+    pub(crate) fn add_to_class(&mut self, class: &str, name: &str, seconds: f64, body: Body) {
         self.tests += 1;
+        self.seconds += seconds;
         let body_xml = match body {
             Body::Empty => String::new(),
             Body::Output(text) => format!("<system-out>{}</system-out>", escaped(&text)),
@@ -64,8 +86,8 @@ impl Suite {
             }
         };
         self.cases_xml += &format!(
-            "  <testcase classname=\"kraft.{}\" name=\"{}\" time=\"{seconds}\">{body_xml}</testcase>\n",
-            self.command,
+            "  <testcase classname=\"{}\" name=\"{}\" time=\"{seconds:.3}\">{body_xml}</testcase>\n",
+            escaped(class),
             escaped(name)
         );
     }

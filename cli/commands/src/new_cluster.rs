@@ -175,11 +175,6 @@ impl NewClusterArgs {
         for file in &saved {
             self.load(dir, cluster, file).await?;
         }
-        if !self.schema.is_empty() && cluster.registry_variables(dir).is_empty() {
-            notice(
-                "warning: --schema registers in the cluster's own registry, but SCHEMA_REGISTRY_URL or Spring's variable names another one",
-            );
-        }
         // After the fixture, whose schemas need their ids.
         for (subject, file) in &self.schema {
             let registry = cluster

@@ -118,7 +118,7 @@ pub fn run(args: &PartitionsArgs) -> Result<(), Failure> {
             PartitionsCommand::List(wanted) => wanted.show(&survey, output),
             PartitionsCommand::Move { partitions, to, file, moving } => {
                 let targets = match file {
-                    Some(path) => file::targets(path)?,
+                    Some(path) => file::targets(&client, path).await?,
                     None => survey
                         .select(partitions)?
                         .into_keys()

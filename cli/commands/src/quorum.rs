@@ -13,7 +13,7 @@ use kraft_formats::moment::now_ms;
 use kraft_local::cluster::Cluster;
 use kraft_local::target::{Action, Target, host_and_port};
 use kraft_model::access::Operation;
-use kraft_output::{Failure, OutputArgs, duration, list, notice, or_dash, table};
+use kraft_output::{Failure, OutputArgs, duration, list, or_dash, table, warn};
 
 /// After a question that has taken longer, the command checks again that a majority runs.
 const MAJORITY_AGE: Duration = Duration::from_millis(500);
@@ -119,7 +119,8 @@ async fn change_voters(
     let (voter, what, began) = (Voter::from(wanted), action.what(wanted.id), Instant::now());
     let left = || args.target.timeout().saturating_sub(began.elapsed());
     if action == VoterAction::Remove && voter.endpoint.is_some() {
-        notice("warning: --endpoint has no effect, because it is only for add-voter");
+        // Still true: the command does all that it would do without this option or key.
+        warn("--endpoint has no effect, because it is only for add-voter");
     }
     if wanted.dry_run
         && let QuorumAccess::Broker(client) = access
@@ -154,8 +155,9 @@ fn describe(access: &QuorumAccess) -> Result<Quorum, Failure> {
             }
             None => "no leader is known".to_owned(),
         };
-        notice(&format!(
-            "warning: {what}, so these voters may be outdated or uncommitted. Check that a majority of them runs"
+        // Still true: the answer is what the nodes know, and shows that no leader confirms it.
+        warn(format!(
+            "{what}, so these voters may be outdated or uncommitted. Check that a majority of them runs"
         ));
     }
     Ok(quorum)

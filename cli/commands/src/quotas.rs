@@ -6,7 +6,7 @@ use kraft_admin::{block_on, key_value, typos};
 use kraft_client::Client;
 use kraft_local::target::{Effect, Target};
 use kraft_model::quota::{Entity, Name, QuotaChange, QuotaKind, Rate};
-use kraft_output::{Failure, OutputArgs, notice, or_dash, table, visible};
+use kraft_output::{Failure, OutputArgs, or_dash, table, visible, warn};
 
 /// List, set and remove the quotas of users, client ids and addresses
 ///
@@ -86,7 +86,8 @@ impl Clients {
             Ok(all) if all.contains(&written) => return written,
             Ok(all) if all.contains(&stored) => return stored,
             Ok(all) if !all.contains(&self.entity()) => {
-                notice(&format!("warning: {} has no quotas", self.entity()))
+                // Still true: it has none of these quotas afterwards, as the user has asked.
+                warn(format!("{} has no quotas", self.entity()))
             }
             _ => {}
         }

@@ -3,7 +3,7 @@
 use kraft_admin::placement::{Survey, plans};
 use kraft_admin::{block_on, config_value};
 use kraft_local::cluster::{NewNode, add_node, check_removal, remove_node};
-use kraft_local::target::Dir;
+use kraft_local::target::{Consent, Dir, Effect};
 use kraft_output::{Failure, OutputArgs};
 use serde_json::json;
 
@@ -58,11 +58,14 @@ pub struct RemoveArgs {
     #[command(flatten)]
     dir: Dir,
     #[command(flatten)]
+    consent: Consent,
+    #[command(flatten)]
     output: OutputArgs,
 }
 
 pub fn add(args: &AddArgs) -> Result<(), Failure> {
     args.dir.running()?.check_that_it_scales()?;
+    args.dir.before_change(Effect::Changes, "add a node", Consent::default())?;
     let rack = args.rack.iter().map(|rack| ("broker.rack".to_owned(), rack.clone()));
     let settings = args.set.iter().cloned().chain(rack).collect();
     let new = NewNode {
@@ -84,6 +87,7 @@ pub fn add(args: &AddArgs) -> Result<(), Failure> {
 pub fn remove(args: &RemoveArgs) -> Result<(), Failure> {
     let (mut cluster, id) = (args.dir.running()?, args.node);
     cluster.check_that_it_scales()?;
+    args.dir.before_change(Effect::Destroys, &format!("remove node {id}"), args.consent)?;
     block_on(async {
         check_removal(&args.dir.dir, &cluster, id).await?;
         if cluster.node(id)?.broker_port.is_some() {

@@ -10,7 +10,7 @@ use kraft_client::Client;
 use kraft_local::cluster::SupervisorState;
 use kraft_local::target::Dir;
 use kraft_model::collect::CollectByInsert;
-use kraft_output::{Context, Failure};
+use kraft_output::{Context, Failure, command};
 
 const POLL: Duration = Duration::from_millis(10);
 /// The time for a restart of the active controller, or for an election.
@@ -76,7 +76,9 @@ async fn leader(client: &Client, topic: &str, index: usize) -> Result<i32, Failu
             Some(_) => "the partition has no leader".to_owned(),
             None => format!("the topic has {} partitions", described.partitions.len()),
         };
-        Failure::new(failed()).because(why).next(format!("see 'kraft topics describe {topic}'"))
+        Failure::new(failed())
+            .because(why)
+            .next(format!("see {:#}", command!("kraft topics describe {}", topic)))
     })
 }
 

@@ -10,7 +10,7 @@ use kraft_local::cluster::{Cluster, LastExit, ask_report, diagnose, has_report};
 use kraft_local::status::{ClusterStatus, Partitions};
 use kraft_local::target::{Dir, warn_of_remote_variable};
 use kraft_local::verify::{ClusterRef, verify};
-use kraft_output::{Failure, OutputArgs, duration, line, notice, or_dash, table, visible};
+use kraft_output::{Failure, OutputArgs, Waivers, duration, line, or_dash, table, visible, warn};
 use kraft_storage::Depth;
 
 use crate::logs;
@@ -48,6 +48,8 @@ pub struct StatusArgs {
     /// With acknowledged-loss, --verify names lost records, but does not fail for them. The kinds of 'kraft report' have no effect here
     #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = allowed(), hide_possible_values = true, requires = "verification")]
     allow: Vec<Allowed>,
+    #[command(flatten)]
+    waivers: Waivers,
     /// For a failed test: add each node's last log lines and the findings, always as text. Ends the chaos, to list its faults
     #[arg(long, conflicts_with_all = ["verify", "verify_checksums"])]
     diagnose: bool,
@@ -73,7 +75,8 @@ pub fn run(args: &StatusArgs) -> Result<(), Failure> {
         warn_of_remote_variable();
     }
     let mut status = ClusterStatus::of(&args.dir.dir, &cluster)?;
-    status.doubts.iter().for_each(|doubt| notice(&format!("warning: {doubt}")));
+    // Still true: the table shows what is known of each node, and --verify has its own judgement.
+    status.doubts.iter().for_each(warn);
     if status.supervisor_pid.is_some() {
         block_on(async {
             status.ask(&cluster).await;
@@ -93,7 +96,7 @@ pub fn run(args: &StatusArgs) -> Result<(), Failure> {
     }
     let printed = args.output.answer(&status, status_text);
     // A reader that has gone, as `head` does, must not turn a violation into a success.
-    status.verify.map_or(Ok(()), |report| report.outcome()).and(printed)
+    status.verify.map_or(Ok(()), |report| report.conclude(&args.waivers)).and(printed)
 }
 
 fn print_evidence(dir: &Path, cluster: &Cluster) -> Result<(), Failure> {

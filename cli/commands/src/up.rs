@@ -4,22 +4,19 @@ mod docker_api;
 mod supervise;
 
 use std::cell::RefCell;
-use std::future::pending;
 use std::io::IsTerminal;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use kraft_admin::block_on;
+use kraft_admin::{block_on, protection};
 use kraft_local::cluster::{
     self, Background, Cluster, Ephemeral, NewCluster, NodeState, Notice, PortChanges, Ports,
-    READY_LIMIT, Shape, SupervisorOptions, SupervisorState, create, input_closed, lock_directory,
-    until_stuck, wait_until_ready, with_causes,
+    READY_LIMIT, Shape, SupervisorOptions, SupervisorState, create, input_closed, keep_ports,
+    lock_directory, until_stuck, wait_until_ready, with_causes,
 };
-use kraft_local::configuration::configuration;
 pub use kraft_local::program::this_binary;
-use kraft_local::quoting::quoted_path;
-use kraft_local::target::{Dir, warn_of_remote_variable};
-use kraft_output::{self as output, Context, Failure, OutputArgs};
+use kraft_local::target::{Action, Consent, Dir, Effect, warn_of_remote_variable};
+use kraft_output::{self as output, Context, Failure, OutputArgs, command, quoted_path, warn};
 use kraft_page::{self as ui, Site, Ui};
 
 use tokio::signal::unix::{SignalKind, signal};
@@ -48,12 +45,14 @@ pub struct UpArgs {
     new: NewClusterArgs,
     #[command(flatten)]
     dir: Dir,
+    #[command(flatten)]
+    consent: Consent,
     /// The first broker's port. The others follow, and a new cluster's controllers use ports 10000 higher. 0: any
     /// free ports. A stopped cluster moves its brokers there, and replaces its other ports if they are in use [default: those of the last start, or from 9092 on]
     #[arg(long)]
     port: Option<u16>,
-    /// Let clients in containers connect, too: each broker gets a second port, on all interfaces, where
-    /// it is known by this name of the machine. With Docker it is host.docker.internal
+    /// Let clients in containers connect, too: each broker gets a second port, where it is known by this name of the
+    /// machine. With host.docker.internal only containers reach that port, and with another name all machines do
     #[arg(long, value_name = "NAME")]
     host: Option<String>,
     /// Run it in the background ('kraft down' stops it)
@@ -108,7 +107,7 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
         return block_on(ephemeral(args, began));
     }
     let mut ports = Ports::default();
-    let Prepared { mut cluster, set, is_new } = prepare(args, &mut ports)?;
+    let Prepared { mut cluster, is_new } = prepare(args, &mut ports)?;
     let here = args.dir.here();
     let dir = std::fs::canonicalize(here).doing(|| format!("cannot use '{}'", here.display()))?;
     let before = SupervisorState::load(&dir)?;
@@ -120,6 +119,21 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
     // A supervisor that was killed has left its nodes behind, if they were paused. They lock their directories.
     let left: Vec<_> = before.nodes.iter().filter_map(NodeState::running).collect();
     cluster::end(&left, false)?;
+    if !cluster::has_settings(&dir, &cluster, &args.new.set) {
+        let changes = args.new.set.iter().map(|(key, to)| Action::Configure {
+            key,
+            from: None,
+            to: Some(to),
+        });
+        args.dir.without_search().before_change(
+            Effect::of(changes),
+            "change the nodes' settings",
+            args.consent,
+        )?;
+        // This process may go on as the cluster's supervisor.
+        protection::lift();
+    }
+    cluster::keep_settings(&dir, &cluster, &args.new.set)?;
     let mut changes = PortChanges::new();
     if let Some(first) = args.port.filter(|_| !is_new) {
         (cluster, changes) = block_on(cluster::change_ports(&dir, first, &mut ports))?;
@@ -149,7 +163,7 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
     let (program, restart) = (this_binary()?, !args.no_restart);
     let start =
         Start { began, changes, has_lost_power: !is_new && whole::has_lost_power(&dir, &cluster) };
-    let options = SupervisorOptions { dir, program, restart, set, page, registry };
+    let options = SupervisorOptions { dir, program, restart, page, registry };
     if args.detach {
         block_on(detach(args, &cluster, &options, &start))
     } else {
@@ -172,8 +186,10 @@ impl Start {
 
 fn warn_of_proxy() {
     if let Some((name, hosts)) = cluster::proxy_exceptions().first() {
-        output::notice(&format!(
-            "warning: clients may ask your proxy for the schema registry; '{name}={hosts}' prevents that"
+        // Still true: the cluster runs, and a client that asks the proxy gets an error.
+        warn(format!(
+            "clients may ask your proxy for the schema registry; {:#} prevents that",
+            command!("export {}={}", name, hosts)
         ));
     }
 }
@@ -200,9 +216,9 @@ async fn runs_already(args: &UpArgs, dir: &Path, cluster: &Cluster) -> Result<()
             .next("run 'kraft down' first"));
     }
     if !cluster::has_settings(dir, cluster, &args.new.set) {
-        output::notice(
-            "its nodes keep the settings with which they were started: 'kraft down' comes before --set",
-        );
+        return Err(Failure::new(text)
+            .because("its nodes have other settings than those of --set")
+            .next("run 'kraft down' first"));
     }
     whole::warn(dir, cluster);
     args.new.populate(dir, cluster).await?;
@@ -213,8 +229,6 @@ async fn runs_already(args: &UpArgs, dir: &Path, cluster: &Cluster) -> Result<()
 
 struct Prepared {
     cluster: Cluster,
-    /// The settings that are not in its files.
-    set: Vec<String>,
     is_new: bool,
 }
 
@@ -238,7 +252,7 @@ fn prepare(args: &UpArgs, ports: &mut Ports) -> Result<Prepared, Failure> {
             }
         })?;
         announce_ports(args, &cluster);
-        return Ok(Prepared { cluster, set: Vec::new(), is_new: true });
+        return Ok(Prepared { cluster, is_new: true });
     };
     if cluster.in_containers {
         return Err(Failure::new(format!(
@@ -262,12 +276,7 @@ fn prepare(args: &UpArgs, ports: &mut Ports) -> Result<Prepared, Failure> {
              is, or name another --dir",
             ));
     }
-    let set: Vec<_> = args.new.set.iter().map(|(key, value)| format!("{key}={value}")).collect();
-    // Otherwise every node would end with this error, again and again.
-    for node in &cluster.nodes {
-        configuration(&node.config(dir), &set)?;
-    }
-    Ok(Prepared { cluster, set, is_new: false })
+    Ok(Prepared { cluster, is_new: false })
 }
 
 /// Prints the ports that are used instead of occupied ones.
@@ -292,18 +301,19 @@ async fn foreground(
         page.iter().for_each(Ui::wake);
         display.borrow_mut().show(state, &notice);
     };
-    let supervised = cluster::supervise(cluster, &options, pending(), &mut watcher);
+    let supervised =
+        cluster::supervise(cluster, &options, keep_ports(cluster.ports()), &mut watcher);
     let shown = async {
         let ready = wait_until_ready(cluster, Instant::now() + READY_LIMIT);
         tokio::pin!(ready);
-        let warn = |what| {
+        let explain = |what| {
             let failure = Failure::new(what).next("see 'kraft status' and 'kraft logs'");
             display.borrow_mut().warn(&with_causes(failure, &options.dir, cluster).to_string());
         };
         let is_ready = tokio::select! {
             is_ready = &mut ready => is_ready,
             () = until_stuck(&options.dir, cluster) => {
-                warn("not all nodes of the cluster start");
+                explain("not all nodes of the cluster start");
                 ready.await
             }
         };
@@ -320,7 +330,7 @@ async fn foreground(
                 options.page,
             ));
         } else {
-            warn("the cluster is not ready after a minute");
+            explain("the cluster is not ready after a minute");
         }
         loop {
             tokio::time::sleep(REFRESH).await;
@@ -356,8 +366,9 @@ async fn detach(
         true => failure,
         false => {
             let advice = failure.advice().unwrap_or("see 'kraft status' and 'kraft logs'");
-            let dir = quoted_path(&options.dir);
-            let advice = format!("{advice}\n        it continues to start, until you stop it (kraft down --dir {dir})");
+            let down = command!("kraft down --dir {}", options.dir.display());
+            let advice =
+                format!("{advice}\n        it continues to start, until you stop it ({down})");
             failure.next(advice)
         }
     })?;
@@ -403,7 +414,8 @@ async fn end_of_input() -> Result<(), Failure> {
 async fn ephemeral(args: &UpArgs, began: Instant) -> Result<(), Failure> {
     kraft_storage::fs::skip_syncs();
     if args.dir.is_named() {
-        output::notice("warning: --dir has no effect with --ephemeral: set TMPDIR instead");
+        // Still true: the output has the cluster's directory, and the named one stays as it is.
+        warn("--dir has no effect with --ephemeral: set TMPDIR instead");
     }
     let settings = &args.new.of_short_life();
     let new =

@@ -10,10 +10,9 @@ use kraft_admin::requests::users::{self, ITERATIONS, User};
 use kraft_client::{Client, ScramMechanism, Secret};
 use kraft_formats::input::FileLimit;
 use kraft_local::cluster::{Cluster, NewClient, add_client};
-use kraft_local::quoting::quoted_path;
 use kraft_local::target::{Action, Target};
 use kraft_model::collect::CollectByInsert;
-use kraft_output::{Context, Failure, OutputArgs, notice, table, visible};
+use kraft_output::{Context, Failure, OutputArgs, command, quoted_path, table, visible, warn};
 use serde::Serialize;
 use serde_json::json;
 
@@ -87,8 +86,9 @@ struct Removal<'a> {
 fn next_steps(client: &NewClient) -> String {
     let NewClient { user, properties, conf } = client;
     format!(
-        "a certificate for the user '{user}', who may do nothing yet: kraft acls allow {user} read --topic TOPIC\n  \
+        "a certificate for the user '{user}', who may do nothing yet: {}\n  \
          Java: --command-config {}\n  librdkafka: kcat -F {} -L",
+        command!("kraft acls allow {} read --topic TOPIC", user),
         quoted_path(properties),
         quoted_path(conf)
     )
@@ -116,9 +116,8 @@ pub fn run(args: &UsersArgs) -> Result<(), Failure> {
         }
         UsersCommand::Certificate { name, dry_run } => {
             if args.target.named_brokers().is_ok_and(|brokers| !brokers.is_empty()) {
-                notice(
-                    "warning: the certificate is for the local cluster, whichever brokers are named",
-                );
+                return Err(Failure::usage("only a local cluster issues certificates")
+                    .next("name it with --dir"));
             }
             let dir = &args.target.dir.dir;
             let made = add_client(dir, &Cluster::load(dir)?, name, *dry_run)?;
@@ -212,7 +211,8 @@ fn warn_of_odd_name(name: &str) {
         _ if name.contains('*') => "it is no pattern".to_owned(),
         _ => return,
     };
-    notice(&visible(&format!("warning: '{name}' is taken as the name, letter by letter; {why}")));
+    // Still true: the command takes the name as the user has written it.
+    warn(format!("'{name}' is taken as the name, letter by letter; {why}"));
 }
 
 /// The first line of a file.

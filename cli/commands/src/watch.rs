@@ -8,7 +8,7 @@ use kraft_client::ApiKey;
 use kraft_formats::moment::iso;
 use kraft_local::cluster::{ProcessId, SupervisorState, open_tap};
 use kraft_local::target::Dir;
-use kraft_output::{Context, Failure, OutputArgs, notice, visible};
+use kraft_output::{Context, Failure, OutputArgs, notice, visible, warn};
 use serde::Serialize;
 
 const POLL: Duration = Duration::from_millis(20);
@@ -97,7 +97,8 @@ pub fn run(args: &WatchArgs) -> Result<(), Failure> {
             tap.read().doing(|| "cannot watch the cluster".to_owned())?
         {
             let Event::Exchange(exchange) = event else {
-                notice("warning: some lines are missing, because the output is read too slowly");
+                // Still true: the command has no end and no verdict, and this line marks the place.
+                warn("some lines are missing, because the output is read too slowly");
                 continue;
             };
             let line = Line {

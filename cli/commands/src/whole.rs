@@ -59,6 +59,7 @@ pub(crate) fn warn(dir: &Path, cluster: &Cluster) {
 
 pub(crate) fn warnings(dir: &Path, cluster: &Cluster) -> String {
     diagnose(dir, cluster)
+        // Still true: all nodes have become ready.
         .map_or_else(|failure| format!("warning: {}", failure.reason()), |found| found.warnings())
 }
 
@@ -81,6 +82,7 @@ pub(crate) async fn losses(cluster: &Cluster) -> String {
     let mut warnings = String::new();
     while has_leaders().await.is_none() {
         if Instant::now() >= deadline {
+            // Still true: `up` promises that the nodes run. `health` and `--verify` judge the records.
             warnings += "warning: after a power failure, some partitions have no leader yet\n  next: see 'kraft health'\n";
             break;
         }
@@ -90,10 +92,12 @@ pub(crate) async fn losses(cluster: &Cluster) -> String {
         + &match Troubles::glance(&client, PATIENCE).await {
             Ok(findings) => {
                 let lost = findings.iter().filter(|finding| finding.kind == RECORDS_LOST);
+                // Still true: as above.
                 lost.map(|it| format!("warning: {}\n  next: {}\n", visible(&it.what), it.next))
                     .collect()
             }
             Err(failure) => {
+                // Still true: as above.
                 format!("warning: it is unknown whether records were lost: {}", failure.reason())
             }
         }

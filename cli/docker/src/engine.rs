@@ -13,7 +13,7 @@ use std::{fs, io};
 
 use kraft_local::cluster::Diagnosis;
 use kraft_local::cluster::Ports;
-use kraft_output::{Context, Failure, notice};
+use kraft_output::{Context, Failure, notice, warn};
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::UnixStream;
@@ -307,7 +307,8 @@ impl Engine {
         for path in paths {
             if let Err(error) = real.remove(&path).await {
                 let what = path.split('?').next().unwrap_or_default();
-                notice(&format!("warning: the real engine has not removed {what}: {error}"));
+                // Still true: the tests have ended, and only their clean-up is incomplete.
+                warn(format!("the real engine has not removed {what}: {error}"));
             }
         }
     }

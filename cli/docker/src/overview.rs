@@ -28,14 +28,13 @@ pub(crate) struct Overview {
     pub is_serving: bool,
     /// The lines of its log in which kraft's shell says that it does not do what the image would.
     pub warnings: BTreeSet<String>,
-    /// Whether its script only sleeps from now on.
+    /// Whether its script has done its work, and only sleeps or serves from now on.
     pub is_idle: bool,
     /// Whether it also sleeps for ever, and runs nothing in the background.
     pub is_asleep: bool,
-    /// Whether it counts as idle although a command in the background has not ended in its time.
-    pub is_busy: bool,
-    /// Whether its script has not reached a `while true` so far.
-    pub is_before_loop: bool,
+    /// Whether its script has started a node. An engine of the last release does not tell, and neither when such a script is idle.
+    #[serde(default)]
+    pub has_node: bool,
     /// The first thing that its script has needed since its start, and that kraft lacks.
     pub lack: Option<String>,
     /// How often the script has needed that.

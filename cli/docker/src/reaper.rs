@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use kraft_output::notice;
+use kraft_output::warn;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::sleep;
@@ -94,7 +94,8 @@ pub(crate) async fn reap(engine: &Engine, ryuk: &Container) {
             result = result.and(reap_real(real, &filters).await);
         }
         if let Err(error) = result {
-            notice(&format!("warning: Ryuk's stand-in has not removed all of a test: {error}"));
+            // Still true: the test has ended, and only its clean-up is incomplete.
+            warn(format!("Ryuk's stand-in has not removed all of a test: {error}"));
         }
     }
 }

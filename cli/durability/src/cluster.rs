@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-use kraft_admin::system::System;
+use kraft_admin::system::{System, Vendor};
 use kraft_check::durability::{Placement, RuleSet, Settings};
 use kraft_client::{
     Client, ClientError, ClusterMetadata, PartitionMetadata, PartitionName, Reassignment,
@@ -15,18 +15,16 @@ use kraft_model::limits::MAX_REPLICAS;
 use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION};
 use kraft_model::replica::Acks;
 use kraft_model::{ErrorCode, NodeId};
-use kraft_output::{Context, Failure, list};
+use kraft_output::{Context, Failure, Gap, list};
 
 use crate::assumptions::{Assumptions, BEFORE_ACK, KAFKA_FLUSH, KRAFT_FLUSH};
 use crate::brokers::{Brokers, PATIENCE};
 use crate::quorum::Quorum;
 use crate::rules::{Rules, refuse_other_protocols};
-use crate::unclean::ControllerDefault;
+use crate::unclean::{ControllerDefault, Correction};
 
 /// Consumers and transactional producers of any topic need these.
 const INTERNAL_TOPICS: [&str; 2] = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC];
-
-pub(crate) const HIDDEN_TOPICS: &str = "this client may not describe all topics, so some may be missing here; name those that you mean";
 
 pub struct Cluster {
     /// The topics that were asked for, and the internal ones that they need.
@@ -34,7 +32,9 @@ pub struct Cluster {
     /// Those of them that were not asked for.
     pub(crate) added: BTreeSet<String>,
     /// No topic was named, and the client may not describe all.
-    pub(crate) hides_topics: bool,
+    pub(crate) hidden_topics: Option<Gap>,
+    /// Why a record may be lost with fewer faults than the answer says.
+    pub(crate) gaps: Vec<Gap>,
     /// The directory of a cluster on this machine.
     pub(crate) local: Option<PathBuf>,
     pub(crate) moves: Result<BTreeMap<PartitionName, Reassignment>, ClientError>,
@@ -69,18 +69,22 @@ impl Cluster {
         let system = System::of(client).await?;
         refuse_other_protocols(&system)?;
         // The moves come before the topics, so that the replicas of one that ends meanwhile are not taken for the final ones.
-        let (moves, quorum, brokers) = tokio::join!(
+        let (moves, mut quorum, brokers) = tokio::join!(
             within(PATIENCE, client.reassignments()),
             Quorum::read(client),
             Brokers::read(client, &overview)
         );
+        if system.vendor == Vendor::Kraft {
+            quorum.read_keys(client, &brokers).await;
+        }
         let rules = Rules::of(&system, &brokers, assumed.rules)?;
         let mut cluster = Cluster {
             topics: topics(client, named).await?.topics,
             added: BTreeSet::new(),
-            hides_topics: false,
+            hidden_topics: None,
+            gaps: Vec::from_iter(rules.gap.clone()),
             local: local.map(Path::to_owned),
-            warnings: rules.warning.iter().cloned().chain(quorum.warning()).collect(),
+            warnings: Vec::from_iter(rules.warning.clone()),
             moves,
             brokers,
             quorum,
@@ -91,11 +95,18 @@ impl Cluster {
             flushing: Flushing::Assumed(false),
         };
         cluster.read_settings(client, assumed).await?;
-        cluster.hides_topics = cluster.add_internal_topics(client).await? && named.is_empty();
+        if cluster.add_internal_topics(client).await? && named.is_empty() {
+            let what = "this client may not describe all topics, so some may be missing here";
+            cluster.hidden_topics =
+                Some(Gap::new("hidden-topics", what).next("name the topics that you mean"));
+        }
         if assumed.unclean.is_none() {
             let default = ControllerDefault::read(&cluster.brokers, &cluster.quorum, local);
-            let warning = default.correct(client, &mut cluster.uncleans).await?;
-            cluster.warnings.extend(warning);
+            match default.correct(client, &mut cluster.uncleans).await? {
+                Some(Correction::Made(warning)) => cluster.warnings.push(warning),
+                Some(Correction::Unknown(gap)) => cluster.gaps.push(gap),
+                None => {}
+            }
         }
         Ok(cluster)
     }

@@ -148,7 +148,7 @@ impl Player<'_> {
         let report = self.stage.verify().await?;
         match (self.settings.acks, report.acknowledged.lost.first()) {
             (Acks::All, Some(loss)) => Ok(format!("--verify fails: {}.", loss.text())),
-            (Acks::Leader | Acks::None, None) if report.outcome().is_ok() => {
+            (Acks::Leader | Acks::None, None) if report.is_clean() => {
                 Ok("--verify passes, because it checks only records with acks=all.".to_owned())
             }
             _ => Err(Failure::new(format!("--verify has a wrong verdict: {}", report.text()))),

@@ -8,9 +8,9 @@ use kraft_client::{Client, PartitionMetadata, PartitionName, TopicMetadata};
 use kraft_model::NodeId;
 use kraft_model::inline::Nodes;
 use kraft_model::metadata::Partition;
-use kraft_output::{Failure, list, visible};
+use kraft_output::{Failure, Gap, list, visible};
 
-use crate::cluster::{Cluster, HIDDEN_TOPICS};
+use crate::cluster::Cluster;
 use crate::quorum::{Fetching, Quorum};
 use crate::survey::{Doubt, doubt_about};
 use crate::suspects::Suspects;
@@ -31,7 +31,9 @@ pub struct Outage {
     /// The rules are those that the cluster has shown.
     pub knows_rules: bool,
     /// Why it is not certain that writes go on, even if nothing stops them.
-    pub unknowns: Vec<String>,
+    pub unknowns: Vec<Gap>,
+    /// Why a record may be lost with fewer faults than the partitions' minimums say.
+    pub gaps_of_losses: Vec<Gap>,
     pub warnings: Vec<String>,
 }
 
@@ -98,7 +100,8 @@ impl Outage {
             quorum: None,
             rules: cluster.rules.set,
             knows_rules: cluster.rules.is_known,
-            unknowns: Vec::from_iter(cluster.hides_topics.then(|| HIDDEN_TOPICS.to_owned())),
+            unknowns: cluster.hidden_topics.iter().cloned().chain(cluster.quorum.gap()).collect(),
+            gaps_of_losses: cluster.gaps.clone(),
             warnings: cluster.warnings.clone(),
         };
         for name in names {
@@ -106,7 +109,7 @@ impl Outage {
         }
         let elrs = outage.read_elrs(client, cluster).await;
         outage.partitions = partitions_without(cluster, &elrs, &outage.without)?;
-        outage.unknowns.extend(min_isr_warning(cluster)?);
+        outage.unknowns.extend(min_isr_warning(cluster)?.map(|what| Gap::new("min-isr", what)));
         let fetching = outage.watch_quorum(client, cluster).await;
         let suspects = Suspects::find(client, cluster, fetching.as_ref(), &outage.without).await;
         outage.weigh(cluster, &elrs, suspects)?;
@@ -123,10 +126,10 @@ impl Outage {
             || self.quorum.as_ref().is_some_and(|quorum| !quorum.stays())
     }
 
-    /// The suspects leave no verdict if their outage would change it.
+    /// The suspects leave no verdict.
     fn weigh(&mut self, cluster: &Cluster, elrs: &Elrs, suspects: Suspects) -> Result<(), Failure> {
-        let Suspects { mut nodes, warnings } = suspects;
-        self.warnings.extend(warnings);
+        let Suspects { mut nodes, gaps } = suspects;
+        self.unknowns.extend(gaps);
         nodes.retain(|id, _| !self.without.contains(id));
         if nodes.is_empty() {
             return Ok(());
@@ -137,14 +140,24 @@ impl Outage {
                 !QuorumOutage { voters: voters.clone(), remaining: remaining - &gone }.stays()
             });
         let evidence = Vec::from_iter(BTreeSet::from_iter(nodes.into_values())).join("; ");
-        if loses_quorum
+        let gap = if loses_quorum
             || partitions_without(cluster, elrs, &gone)?.iter().any(PartitionOutage::is_harmed)
         {
-            self.unknowns
-                .push(format!("writes depend on nodes that may have failed already: {evidence}"));
+            Gap::new(
+                "failing-nodes",
+                format!("writes depend on nodes that may have failed already: {evidence}"),
+            )
         } else {
-            self.warnings.push(format!("writes may stall until the ISRs have shrunk, and the margins may be smaller: {evidence}"));
-        }
+            Gap::new(
+                "stall",
+                format!(
+                    "writes may stall until the ISRs have shrunk, and the margins may be smaller: {evidence}"
+                ),
+            )
+        };
+        self.unknowns.push(gap.next(
+            "fix that, then run the command again; 'kraft health' says more about the nodes",
+        ));
         Ok(())
     }
 
@@ -156,7 +169,10 @@ impl Outage {
         let node =
             name.strip_prefix("node:").unwrap_or(name).parse().ok().filter(|id| nodes.contains(id));
         let rack = name.strip_prefix("rack:").unwrap_or(name);
-        let in_rack = brokers.0.keys().copied().filter(|&id| brokers.rack_of(id) == Some(rack));
+        let in_rack = nodes
+            .iter()
+            .map(|id| **id)
+            .filter(|&id| cluster.quorum.rack_of(id, brokers) == Some(rack));
         match (node, Vec::from_iter(in_rack)) {
             (Some(id), in_rack) if in_rack.is_empty() => _ = self.without.insert(id),
             (Some(_), _) => {
@@ -173,12 +189,8 @@ impl Outage {
             }
             (None, in_rack) => {
                 self.without.extend(in_rack);
-                if !limits.without_known_rack.is_empty() {
-                    self.warnings.push(format!(
-                        "no request shows the rack of controller {}, which counts as outside of rack {rack}. If it is there, add it with --without ID",
-                        list(&limits.without_known_rack)
-                    ));
-                }
+                self.unknowns
+                    .extend(limits.gap_of_racks().filter(|gap| !self.unknowns.contains(gap)));
             }
         }
         Ok(())
@@ -203,18 +215,20 @@ impl Outage {
 
     async fn watch_quorum(&mut self, client: &Client, cluster: &Cluster) -> Option<Fetching> {
         let (voters, watched) = match &cluster.quorum {
-            Quorum::NotShown => return None,
-            Quorum::Unreadable(error) => (BTreeSet::new(), Err(error.clone())),
-            Quorum::Voters(voters) => {
-                (voters.clone(), Fetching::watch(client, &cluster.brokers).await)
-            }
+            Quorum::NotShown | Quorum::Unreadable(_) => return None,
+            Quorum::Voters(voters) => (
+                BTreeSet::from_iter(voters.keys().copied()),
+                Fetching::watch(client, &cluster.brokers).await,
+            ),
         };
         match &watched {
             Ok(fetching) => {
                 let remaining = &fetching.voters - &self.without;
                 self.quorum = Some(QuorumOutage { voters, remaining });
             }
-            Err(error) => self.unknowns.push(format!("the quorum cannot be described: {error}")),
+            Err(error) => self
+                .unknowns
+                .push(Gap::new("controllers", format!("the quorum cannot be described: {error}"))),
         }
         watched.ok()
     }

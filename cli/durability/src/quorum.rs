@@ -1,10 +1,12 @@
 //! The voters of the metadata quorum. Without a majority of them no leader is elected and no ISR shrinks, so writes stop, too.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use kraft_client::{Client, ClientError, within};
+use futures_util::future::join_all;
+use kraft_client::{Client, ClientError, ConfigEntry, within};
 use kraft_model::ErrorCode;
+use kraft_output::{Gap, list};
 
 use crate::brokers::{Brokers, PATIENCE};
 
@@ -13,7 +15,8 @@ const PAUSE: Duration = Duration::from_millis(100);
 const QUIET: Duration = Duration::from_secs(3);
 
 pub(crate) enum Quorum {
-    Voters(BTreeSet<i32>),
+    /// Each has the keys that it has told a broker, if it is no broker itself.
+    Voters(BTreeMap<i32, Vec<ConfigEntry>>),
     /// The brokers lack DescribeQuorum, as with ZooKeeper and at managed services.
     NotShown,
     Unreadable(ClientError),
@@ -28,8 +31,18 @@ pub struct QuorumLimits {
     pub brokers_down: Option<usize>,
     /// The racks whose outage it does not survive.
     pub fatal_racks: Vec<String>,
-    /// The voters that are no brokers. No request shows their racks.
+    /// The voters that are no brokers, and have told no rack.
     pub without_known_rack: Vec<i32>,
+}
+
+impl QuorumLimits {
+    /// For a question about the outage of a rack.
+    pub(crate) fn gap_of_racks(&self) -> Option<Gap> {
+        let what = format!("the rack of controller {} is unknown", list(&self.without_known_rack));
+        let next =
+            "set broker.rack in the files of kraft's controllers, or name the nodes of the rack";
+        (!self.without_known_rack.is_empty()).then(|| Gap::new("controller-racks", what).next(next))
+    }
 }
 
 impl Quorum {
@@ -39,36 +52,59 @@ impl Quorum {
                 && error.code() != Some(ErrorCode::ClusterAuthorizationFailed.code())
         };
         match Description::read(client).await {
-            Ok(described) => {
-                Quorum::Voters(described.voters.iter().map(|voter| voter.id).collect())
-            }
+            Ok(described) => Quorum::Voters(
+                described.voters.iter().map(|voter| (voter.id, Vec::new())).collect(),
+            ),
             Err(error) if is_unsupported(&error) => Quorum::NotShown,
             Err(error) => Quorum::Unreadable(error),
         }
     }
 
+    /// Only kraft's controllers tell their keys.
+    pub(crate) async fn read_keys(&mut self, client: &Client, brokers: &Brokers) {
+        let Quorum::Voters(voters) = self else { return };
+        let separate = voters.iter_mut().filter(|(id, _)| !brokers.0.contains_key(id));
+        let read = async |(id, keys): (&i32, &mut Vec<ConfigEntry>)| {
+            *keys = within(PATIENCE, client.controller_configs(*id)).await.unwrap_or_default();
+        };
+        join_all(separate.map(read)).await;
+    }
+
+    pub(crate) fn value(&self, voter: i32, key: &str) -> Option<&str> {
+        let Quorum::Voters(voters) = self else { return None };
+        voters.get(&voter)?.iter().find(|entry| entry.name == key)?.value.as_deref()
+    }
+
+    pub(crate) fn rack_of<'a>(&'a self, node: i32, brokers: &'a Brokers) -> Option<&'a str> {
+        brokers.rack_of(node).or_else(|| self.value(node, "broker.rack"))
+    }
+
     /// Why the voters are unknown.
-    pub(crate) fn warning(&self) -> Option<String> {
+    pub(crate) fn gap(&self) -> Option<Gap> {
         let why = match self {
             Quorum::Voters(_) => return None,
             Quorum::NotShown => "its brokers have no DescribeQuorum, as with ZooKeeper".to_owned(),
             Quorum::Unreadable(error) => error.to_string(),
         };
-        Some(format!(
-            "the cluster's controllers are unknown ({why}). Writes go on only while a majority of them runs"
+        Some(Gap::new(
+            "controllers",
+            format!(
+                "the cluster's controllers are unknown ({why}). Writes go on only while a majority of them runs"
+            ),
         ))
     }
 
     pub(crate) fn limits(&self, brokers: &Brokers) -> QuorumLimits {
         let Quorum::Voters(voters) = self else { return QuorumLimits::default() };
         let spare = voters.len().saturating_sub(1) / 2;
-        let (combined, separate): (Vec<i32>, Vec<i32>) =
-            voters.iter().partition(|id| brokers.0.contains_key(id));
-        let racks = Vec::from_iter(combined.iter().filter_map(|&id| brokers.rack_of(id)));
+        let (combined, mut separate): (Vec<i32>, Vec<i32>) =
+            voters.keys().partition(|id| brokers.0.contains_key(id));
+        separate.retain(|&id| self.rack_of(id, brokers).is_none());
+        let racks = Vec::from_iter(voters.keys().filter_map(|&id| self.rack_of(id, brokers)));
         let is_fatal = |rack: &&str| racks.iter().filter(|other| *other == rack).count() > spare;
         let fatal_racks = BTreeSet::from_iter(racks.iter().copied().filter(is_fatal));
         QuorumLimits {
-            voters: voters.iter().copied().collect(),
+            voters: voters.keys().copied().collect(),
             brokers_down: (combined.len() > spare).then_some(spare),
             fatal_racks: fatal_racks.into_iter().map(str::to_owned).collect(),
             without_known_rack: separate,

@@ -6,9 +6,9 @@ use kraft_admin::system::Fact;
 use kraft_check::durability::{Availability, Minimum, RuleSet, Settings};
 use kraft_client::{PartitionMetadata, TopicMetadata};
 use kraft_model::coordinator::OFFSETS_TOPIC;
-use kraft_output::{Failure, counted, list};
+use kraft_output::{Failure, Gap, counted, list};
 
-use crate::cluster::{Cluster, HIDDEN_TOPICS};
+use crate::cluster::Cluster;
 use crate::quorum::QuorumLimits;
 
 const UNWRITABLE: &str = "fewer replicas than min.insync.replicas, so Apache Kafka before 3.7 refuses every write with acks=all";
@@ -60,6 +60,10 @@ pub struct Survey {
     pub knows_rules: bool,
     /// What could not be read, and why the answers may be too kind for the cluster's present state.
     pub warnings: Vec<String>,
+    /// Why a record may be lost with fewer faults than the answers say.
+    pub gaps_of_losses: Vec<Gap>,
+    /// Why writes may stop sooner than the answers say.
+    pub gaps_of_outages: Vec<Gap>,
 }
 
 impl Survey {
@@ -114,7 +118,10 @@ impl Survey {
         if survey.questions.is_empty() {
             survey.check_writable()?;
         }
-        survey.warnings.extend(cluster.hides_topics.then(|| HIDDEN_TOPICS.to_owned()));
+        survey.gaps_of_losses =
+            cluster.gaps.iter().chain(&cluster.hidden_topics).cloned().collect();
+        let of_racks = survey.quorum.gap_of_racks().filter(|_| cluster.brokers.has_racks());
+        survey.gaps_of_outages = cluster.quorum.gap().into_iter().chain(of_racks).collect();
         survey.warn_of_present_state(cluster);
         survey.warn_of_missing_offsets_topic(cluster);
         Ok(survey)

@@ -6,6 +6,7 @@ use futures_util::future::join_all;
 use kraft_check::durability::RuleSet;
 use kraft_client::{Client, Trouble, within};
 use kraft_local::cluster::ordered_cuts;
+use kraft_output::Gap;
 
 use crate::brokers::PATIENCE;
 use crate::cluster::Cluster;
@@ -16,7 +17,7 @@ pub(crate) struct Suspects {
     /// The evidence against each node, as a sentence.
     pub nodes: BTreeMap<i32, String>,
     /// What could not be looked at.
-    pub warnings: Vec<String>,
+    pub gaps: Vec<Gap>,
 }
 
 impl Suspects {
@@ -46,29 +47,40 @@ impl Suspects {
                     [one, other].into_iter().for_each(|id| suspects.add(id, why.clone()));
                 }
             }
-            Err(failure) => suspects.warnings.push(failure.reason().to_owned()),
+            Err(failure) => suspects.gaps.push(Gap::new("links", failure.reason())),
         }
         if cluster.rules.set == RuleSet::Kraft {
-            suspects.ask_for_full_disks(client, cluster).await;
+            suspects.ask_brokers(client, cluster, without).await;
         }
         suspects
     }
 
-    async fn ask_for_full_disks(&mut self, client: &Client, cluster: &Cluster) {
+    /// kraft's brokers tell of full disks, and of followers that have stopped to fetch.
+    async fn ask_brokers(&mut self, client: &Client, cluster: &Cluster, without: &BTreeSet<i32>) {
         let ask = async |id| (id, within(PATIENCE, client.troubles(id)).await);
         let asked = cluster.brokers.active().filter(|id| !self.nodes.contains_key(id));
         let mut refusal = None;
         for (id, troubles) in join_all(asked.map(ask)).await {
-            match troubles {
-                Ok(troubles) if troubles.iter().any(|one| matches!(one, Trouble::Full { .. })) => {
-                    self.add(id, format!("a disk of broker {id} is full"));
+            for trouble in troubles.map_err(|error| refusal = Some(error)).unwrap_or_default() {
+                match trouble {
+                    Trouble::Full { .. } => self.add(id, format!("a disk of broker {id} is full")),
+                    Trouble::Silent { follower } if !without.contains(&id) => {
+                        self.add(
+                            follower,
+                            format!("broker {follower} has stopped to fetch from broker {id}"),
+                        );
+                    }
+                    _ => {}
                 }
-                Ok(_) => {}
-                Err(error) => refusal = Some(error),
             }
         }
-        self.warnings
-            .extend(refusal.map(|error| format!("it is unknown whether a disk is full: {error}")));
+        let unknown = |error| {
+            Gap::new(
+                "disks",
+                format!("it is unknown whether a disk is full or a link is broken: {error}"),
+            )
+        };
+        self.gaps.extend(refusal.map(unknown));
     }
 
     fn add(&mut self, id: i32, evidence: String) {

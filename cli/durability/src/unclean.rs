@@ -1,4 +1,4 @@
-//! The default of `unclean.leader.election.enable`. The file of the active controller decides it, and a broker shows only its own.
+//! The default of `unclean.leader.election.enable`. The file of the active controller decides it, which need not be a broker.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -7,7 +7,7 @@ use kraft_client::{Client, ConfigEntry};
 use kraft_local::cluster::Cluster;
 use kraft_local::configuration::configuration;
 use kraft_model::metadata::config::{UNCLEAN_LEADER_ELECTION as KEY, parse_bool};
-use kraft_output::{Context, Failure, list};
+use kraft_output::{Context, Failure, Gap, list};
 
 use crate::brokers::Brokers;
 use crate::quorum::Quorum;
@@ -20,6 +20,11 @@ pub(crate) struct ControllerDefault {
     has_unknown: bool,
 }
 
+pub(crate) enum Correction {
+    Made(String),
+    Unknown(Gap),
+}
+
 impl ControllerDefault {
     /// `local` is the directory of a cluster on this machine, whose controllers' files can be read.
     pub(crate) fn read(brokers: &Brokers, quorum: &Quorum, local: Option<&Path>) -> Self {
@@ -29,14 +34,15 @@ impl ControllerDefault {
             return ControllerDefault { allowing: Vec::new(), has_unknown: false };
         }
         let (controllers, mut has_unknown) = match quorum {
-            Quorum::Voters(voters) => (Vec::from_iter(voters), false),
+            Quorum::Voters(voters) => (Vec::from_iter(voters.keys()), false),
             // With ZooKeeper any broker can be the controller.
             Quorum::NotShown => (Vec::from_iter(brokers.0.keys()), false),
             Quorum::Unreadable(_) => (Vec::from_iter(brokers.0.keys()), true),
         };
         let mut allowing = Vec::new();
         for &id in controllers {
-            let shown = entries.get(&id).and_then(|entry| parse_bool(entry.value.as_ref()?));
+            let shown = entries.get(&id).and_then(|entry| entry.value.as_deref());
+            let shown = shown.or_else(|| quorum.value(id, KEY)).and_then(parse_bool);
             match shown.or_else(|| in_file(local?, id)) {
                 Some(true) => allowing.push(id),
                 Some(false) => {}
@@ -46,12 +52,12 @@ impl ControllerDefault {
         ControllerDefault { allowing, has_unknown }
     }
 
-    /// Corrects the values that a broker has `shown` for the topics, and returns a warning. In doubt a topic counts as unclean.
+    /// Corrects the values that a broker has `shown` for the topics, and says why, or that it cannot tell.
     pub(crate) async fn correct(
         &self,
         client: &Client,
         shown: &mut BTreeMap<String, bool>,
-    ) -> Result<Option<String>, Failure> {
+    ) -> Result<Option<Correction>, Failure> {
         if self.allowing.is_empty() && !self.has_unknown {
             return Ok(None);
         }
@@ -64,16 +70,18 @@ impl ControllerDefault {
             return Ok(None);
         }
         if self.allowing.is_empty() {
-            return Ok(Some(format!(
-                "{KEY}=false is only a broker's default. The active controller's file decides, and cannot be read from here. \
-                 To be certain, set the key for the topic, or for all brokers"
-            )));
+            let what = format!(
+                "{KEY}=false is only a broker's default. The active controller's file decides, and cannot be read from here"
+            );
+            let gap = Gap::new("controller-settings", what)
+                .next("set the key for the topic, or for all brokers");
+            return Ok(Some(Correction::Unknown(gap)));
         }
         shown.extend(by_default.into_keys().map(|name| (name, true)));
-        Ok(Some(format!(
+        Ok(Some(Correction::Made(format!(
             "the file of controller {} has {KEY}=true. That counts for topics without a value of their own, whatever a broker shows",
             list(&self.allowing)
-        )))
+        ))))
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use kraft_output::warn;
 pub use kraft_text::date::iso;
 use kraft_text::date::{SECOND_MS, parse_timestamp_ns};
 use kraft_text::parse_duration;
@@ -26,10 +27,8 @@ pub fn of_option(text: &str) -> Result<i64, String> {
         .ok_or_else(|| format!("'{text}' is not a time such as {EXAMPLES}"))?;
     let is_a_date = text.len() == 8 && (19_000_101..22_000_000).contains(&ms);
     if is_a_date || (15..=19).contains(&text.len()) && text.parse() == Ok(ms) && ms < i64::MAX {
-        kraft_output::notice(&format!(
-            "warning: {text} is taken as milliseconds, which is {}",
-            iso(ms)
-        ));
+        // Still true: the command obeys the time as it is written.
+        warn(format!("{text} is taken as milliseconds, which is {}", iso(ms)));
     }
     Ok(ms)
 }

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use kraft_admin::block_on;
 use kraft_model::ClusterId;
-use kraft_output::{self as output, Failure};
+use kraft_output::{Failure, warn};
 
 use crate::configuration::configuration;
 use crate::first_voters::QuorumFlags;
@@ -61,8 +61,9 @@ pub fn format_all(flags: &FormatArgs) -> Result<Vec<PathBuf>, Failure> {
             Some(found) if flags.ignore_formatted && is_own(&found) => {
                 if first.of(&dir).2.is_some() {
                     let dir = dir.display();
-                    output::notice(&format!(
-                        "warning: nothing is restored, because '{dir}' is formatted already; --restore needs an empty directory"
+                    // Still true: --ignore-formatted asks to leave such a directory as it is.
+                    warn(format!(
+                        "nothing is restored, because '{dir}' is formatted already; --restore needs an empty directory"
                     ));
                 }
             }

@@ -22,7 +22,6 @@ mod founding;
 pub mod joining;
 pub mod named_clusters;
 pub mod program;
-pub mod quoting;
 pub mod status;
 pub mod storage;
 pub mod stored;

@@ -3,8 +3,8 @@
 #![allow(rustdoc::broken_intra_doc_links, reason = "comments are the text of --help")]
 
 mod address;
+mod asking;
 mod dir;
-mod rival;
 mod variables;
 
 use std::path::PathBuf;
@@ -12,26 +12,24 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use kraft_admin::access::keys::{self, PROTOCOL_KEY, Properties, SERVERS_KEY, merged, value_of};
-use kraft_admin::access::{
-    Access, Providers, properties, resolved, resolved_value, with_javas_tls,
-};
-use kraft_admin::protection::{self, Level, Sighting};
+use kraft_admin::access::{Access, Providers, properties, resolved, with_javas_tls};
+use kraft_admin::protection::{self, Level};
 pub use kraft_admin::protection::{Action, Effect};
 use kraft_admin::registry::Registry;
 use kraft_client::{Client, ClientOptions, Delays};
-use kraft_output::{Failure, note_chosen_cluster, notice, report_delay, visible};
+use kraft_output::{
+    Failure, note_chosen_cluster, quoted, quoted_path, report_delay, visible, warn,
+};
 
 pub use self::address::{addresses, broker_address, host_and_port};
-use self::dir::DIR_VARIABLE;
-pub use self::dir::Dir;
-use self::rival::{Rival, metadata, on_thread};
+use self::asking::{metadata, on_thread};
+pub use self::dir::{Consent, Dir};
 use self::variables::variable;
 pub use self::variables::{
     BOOTSTRAP_VARIABLES, NAME_VARIABLE, REMOTE_VARIABLES, SERVER_VARIABLE, warn_of_remote_variable,
 };
-use crate::cluster::{Cluster, is_cluster};
-use crate::named_clusters::{Profile, comparable, protect_addresses, protect_ids};
-use crate::quoting::quoted_path;
+use crate::cluster::Cluster;
+use crate::named_clusters::{Profile, comparable, follow_profiles, protect_addresses, protect_ids};
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 /// A broker that refuses connections for so long is probably not there.
@@ -57,13 +55,13 @@ pub struct Target {
     #[arg(long, global = true, value_name = "NAME", conflicts_with = "bootstrap_server")]
     cluster: Option<String>,
     /// A Kafka client properties file, with settings such as security.protocol=SSL and
-    /// ssl.truststore.location. Its bootstrap.servers count if no other cluster is chosen or found
+    /// ssl.truststore.location. Its bootstrap.servers count unless another option names the cluster
     #[arg(long, visible_aliases = ["producer.config", "consumer.config"], global = true, value_name = "FILE")]
     command_config: Option<PathBuf>,
     /// One property of Kafka's clients, which overrides the profile and --command-config; can be given several times
     #[arg(long, short = 'X', global = true, value_name = "KEY=VALUE")]
     command_property: Vec<String>,
-    /// Confirm destructive changes, where a profile, 'kraft apply' or a doubt about the cluster would ask or refuse
+    /// Confirm destructive changes, where a profile or 'kraft apply' would ask or refuse
     #[arg(long, global = true)]
     yes: bool,
     #[command(flatten)]
@@ -75,6 +73,8 @@ pub struct Target {
     #[arg(skip)]
     of_tool: Option<Properties>,
     /// They are read once, because `command_config` may be a pipe.
+    #[arg(skip)]
+    of_file: OnceLock<Result<Properties, Failure>>,
     #[arg(skip)]
     settings: OnceLock<Settings>,
 }
@@ -98,8 +98,6 @@ struct Settings {
     /// Only a profile that is chosen by its name may change brokers which another profile protects.
     has_brokers_of_profile: bool,
     properties: Properties,
-    /// These are the properties of the command line alone, without those of the profile.
-    given: Properties,
     /// Messages call the properties so.
     source: String,
 }
@@ -116,6 +114,7 @@ impl Target {
             dir,
             timeout_ms,
             of_tool: Some(properties),
+            of_file: OnceLock::new(),
             settings: OnceLock::new(),
         }
     }
@@ -139,11 +138,9 @@ impl Target {
                 let options = self.reach(self.own_access()?)?;
                 on_thread(async || metadata(options).await)?;
             }
-        } else if let Some(cluster) = Cluster::load_if_any(&self.dir.dir)? {
-            let (id, brokers) = (&cluster.cluster_id, cluster.bootstrap());
-            protection::sight(&Sighting { id, brokers, is_of_broker: false });
+            return Ok(());
         }
-        Ok(())
+        self.dir.identify()
     }
 
     /// Every way to a cluster begins here, so the cluster is protected before it is reached.
@@ -160,10 +157,18 @@ impl Target {
             protection::consent();
         }
         let brokers = settings.brokers.join(",");
-        if !brokers.is_empty() && !settings.has_brokers_of_profile {
-            protect_addresses(&brokers)?;
-        }
-        protect_ids(self.name().filter(|_| settings.has_brokers_of_profile).as_deref());
+        let (name, is_of_profile) = (self.name(), settings.has_brokers_of_profile);
+        let addresses = brokers.clone();
+        follow_profiles(move || {
+            if let Some(name) = &name {
+                protection::raise(Profile::load(name)?.level, &format!("cluster '{name}'"));
+            }
+            if !addresses.is_empty() && !is_of_profile {
+                protect_addresses(&addresses)?;
+            }
+            protect_ids(name.as_deref().filter(|_| is_of_profile));
+            Ok(())
+        })?;
         match self.name() {
             Some(name) if self.cluster.is_none() => {
                 protection::announce(&format!("cluster '{name}' at {brokers}, by {NAME_VARIABLE}"))
@@ -173,47 +178,15 @@ impl Target {
             }
             _ => {}
         }
-        let settings = self.settings.get_or_init(|| settings);
-        self.doubt_variable(settings);
-        Ok(settings)
-    }
-
-    /// A variable beats a file on the command line, but must not take a deletion to other brokers.
-    fn doubt_variable(&self, settings: &Settings) {
-        let is_local = settings.brokers.is_empty();
-        let variable = match self.cluster {
-            Some(_) => None,
-            None => (REMOTE_VARIABLES.into_iter().chain(is_local.then_some(DIR_VARIABLE)))
-                .find(|name| self.variable(name).is_some()),
-        };
-        let servers = resolved_value(&settings.given, SERVERS_KEY);
-        let Some((variable, servers)) = variable.zip(servers) else { return };
-        let file = self.command_config.as_deref().map(quoted_path);
-        let rival = Rival { variable, servers, file: file.unwrap_or(SERVERS_KEY.to_owned()) };
-        if rival.is_among(settings.brokers.clone()) {
-            return;
-        }
-        let (target, given) = (self.clone(), settings.given.clone());
-        protection::doubt(move || {
-            // The login of the variable's profile is not sent to the file's brokers.
-            let of_file = || {
-                let access = Access::of(&resolved(&given, Providers::All)?, &rival.file)?;
-                let options = access.options(addresses(&rival.servers, SERVERS_KEY)?);
-                Ok(ClientOptions { connect_timeout: CONNECTION_SETUP, ..options })
-            };
-            match target.own_access().and_then(|access| target.reach(access)) {
-                Ok(chosen) => rival.conflict(chosen, of_file()),
-                Err(failure) => Some(format!("{variable} is set, and {}", failure.reason())),
-            }
-        });
+        Ok(self.settings.get_or_init(|| settings))
     }
 
     /// Returns the options that have chosen a remote cluster. The values of `-X` are left out, because they may be secrets.
     fn choosing_options(&self) -> Option<String> {
         let brokers = self.bootstrap_server.join(",");
         let mut options = Vec::new();
-        options.extend(self.cluster.as_ref().map(|name| format!("--cluster {name}")));
-        options.extend((!brokers.is_empty()).then(|| format!("-b {brokers}")));
+        options.extend(self.cluster.as_ref().map(|name| format!("--cluster {}", quoted(name))));
+        options.extend((!brokers.is_empty()).then(|| format!("-b {}", quoted(&brokers))));
         options.extend(
             self.command_config
                 .as_deref()
@@ -230,7 +203,6 @@ impl Target {
         let (mut of_profile, mut has_brokers_of_profile) = (Properties::new(), false);
         if let Some(name) = self.name() {
             let profile = Profile::load(&name)?;
-            protection::raise(profile.level, &format!("cluster '{name}'"));
             let brokers = value_of(&profile.properties, SERVERS_KEY).ok_or_else(|| {
                 Failure::usage(format!("cannot use {}", profile.file.display()))
                     .because(format!("{SERVERS_KEY} is missing"))
@@ -242,18 +214,15 @@ impl Target {
                 (all, providers) = (profile.properties, Providers::All);
             }
         }
-        let (source, of_file) = match &self.command_config {
-            Some(path) => (path.display().to_string(), properties(path)?),
-            None => (
-                "the properties of the client".to_owned(),
-                self.of_tool.clone().unwrap_or_default(),
-            ),
+        let source = match &self.command_config {
+            Some(path) => path.display().to_string(),
+            None => "the properties of the client".to_owned(),
         };
+        let of_file = self.of_file().clone()?;
         let of_options = keys::of_options(&self.command_property)?;
         if !of_options.is_empty() {
             providers = Providers::All;
         }
-        let given = merged(merged(Vec::new(), of_file.clone()), of_options.clone());
         for (source, given) in [(source, of_file), ("-X".to_owned(), of_options)] {
             if !given.is_empty() {
                 protection::raise(Level::of(&given, &source)?, &format!("the cluster of {source}"));
@@ -264,7 +233,7 @@ impl Target {
         let properties = resolved(&all, providers)?;
         let brokers = self.choose_brokers(&properties, &resolved(&of_profile, providers)?)?;
         let source = sources.join(" with ");
-        Ok(Settings { brokers, has_brokers_of_profile, properties, given, source })
+        Ok(Settings { brokers, has_brokers_of_profile, properties, source })
     }
 
     fn choose_brokers(
@@ -280,9 +249,26 @@ impl Target {
             _ if self.has_brokers_as_property() => listed(all, SERVERS_KEY),
             (Some(name), _) => listed(of_profile, &format!("'{name}'")),
             (None, Some(brokers)) => addresses(&brokers, SERVER_VARIABLE),
-            (None, None) if self.dir.is_named() || is_cluster(&self.dir.dir) => Ok(Vec::new()),
-            (None, None) => listed(all, SERVERS_KEY),
+            (None, None) if self.dir.is_named() => Ok(Vec::new()),
+            (None, None) => {
+                let brokers = listed(all, SERVERS_KEY)?;
+                // The files of a secure local cluster have its addresses.
+                Ok(if self.dir.has_addresses(&brokers) { Vec::new() } else { brokers })
+            }
         }
+    }
+
+    /// The properties of `--command-config`, or of one of Kafka's tools.
+    fn of_file(&self) -> &Result<Properties, Failure> {
+        self.of_file.get_or_init(|| match &self.command_config {
+            Some(path) => properties(path),
+            None => Ok(self.of_tool.clone().unwrap_or_default()),
+        })
+    }
+
+    fn has_brokers_in_file(&self) -> bool {
+        let given = merged(Vec::new(), self.of_file().clone().unwrap_or_default());
+        value_of(&given, SERVERS_KEY).is_some()
     }
 
     fn has_brokers_as_property(&self) -> bool {
@@ -316,7 +302,8 @@ impl Target {
     /// Warns if `key` has another value than those which describe what the command does.
     pub fn warn_unless(&self, key: &str, in_effect: &[&str], advice: &str) -> Result<(), Failure> {
         if let Some(value) = self.property(key)?.filter(|value| !in_effect.contains(value)) {
-            notice(&visible(&format!("warning: {key}={value} has no effect; {advice}")));
+            // Still true: the command does what its options say, with its safe defaults.
+            warn(format!("{key}={value} has no effect; {advice}"));
         }
         Ok(())
     }
@@ -341,7 +328,8 @@ impl Target {
     fn variable(&self, name: &str) -> Option<String> {
         let counts = self.bootstrap_server.is_empty()
             && !self.dir.is_named()
-            && !self.has_brokers_as_property();
+            && !self.has_brokers_as_property()
+            && !self.has_brokers_in_file();
         variable(name).filter(|_| counts)
     }
 
@@ -369,14 +357,13 @@ impl Target {
     /// Without `access`: none for named brokers, and its own for a local cluster.
     pub fn options(&self, access: Option<Access>) -> Result<ClientOptions, Failure> {
         let options = self.reach(access)?;
-        let of_file = self
-            .property(SERVERS_KEY)?
-            .filter(|_| self.bootstrap_server.is_empty() && !self.dir.is_named());
+        let of_file = self.property(SERVERS_KEY)?.filter(|_| self.cluster.is_some());
         let is_used =
             |address| options.bootstrap.iter().any(|used| comparable(used) == comparable(address));
         if of_file.is_some_and(|all| !all.split(',').any(is_used)) {
-            notice(&format!(
-                "warning: {SERVERS_KEY} is not used, but {}; -b chooses other brokers",
+            // Still true: the command line has named the cluster that is used.
+            warn(format!(
+                "{SERVERS_KEY} is not used, but {}; -b chooses other brokers",
                 options.bootstrap.join(",")
             ));
         }

@@ -4,7 +4,7 @@ use kraft_client::{ApiKey, ClientError};
 use kraft_model::ErrorCode;
 
 use crate::failure::{Context, Failure};
-use crate::visible::visible;
+use kraft_text::visible;
 
 /// A failure at the bootstrap servers is another error, so this address has come from the cluster.
 const ADVERTISED: &str = "a bootstrap server has answered, and named this address from a broker's advertised.listeners: \
@@ -40,7 +40,7 @@ impl Failure {
 
 /// Puts the name that the error is about into a command that helps.
 pub fn for_topic(advice: &str, name: Option<&str>) -> String {
-    let name = name.map(|name| format!(" {name}")).unwrap_or_default();
+    let name = name.map(|name| format!(" {}", kraft_text::quoted(name))).unwrap_or_default();
     advice.replace(" TOPIC", &name)
 }
 
@@ -49,7 +49,7 @@ pub fn advice(error: &ClientError) -> Option<&'static str> {
         // A listener that encrypts closes such a connection at its first request.
         ClientError::Bootstrap { tried, .. } if tried.contains(" broke: ") => {
             "if the brokers encrypt, pass --command-config FILE with security.protocol=SSL, or \
-             SASL_SSL if clients log in; otherwise read the brokers' logs"
+             SASL_SSL if clients log in; otherwise a broker may have too many connections (max.connections.per.ip), as its log says"
         }
         ClientError::Bootstrap { tried, .. } if tried.contains("during the TLS handshake") => {
             "if this listener does not encrypt, set security.protocol=PLAINTEXT or SASL_PLAINTEXT, or choose \

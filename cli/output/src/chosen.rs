@@ -2,7 +2,7 @@
 
 use std::sync::OnceLock;
 
-use crate::visible::visible;
+use kraft_text::visible;
 
 static OPTIONS: OnceLock<String> = OnceLock::new();
 

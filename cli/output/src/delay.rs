@@ -4,7 +4,7 @@ use kraft_client::{ApiKey, ClientError};
 
 use crate::advice::{advice, for_topic};
 use crate::printing::notice;
-use crate::visible::visible;
+use kraft_text::visible;
 
 /// Prints what the client waits for. It is the callback of [`kraft_client::Delays`].
 pub fn report_delay(error: &ClientError) {

@@ -8,7 +8,7 @@ use kraft_platform::stand_in::StandIn;
 
 use crate::chosen::cluster_reminder;
 use crate::secrets::without_secrets;
-use crate::visible::visible;
+use kraft_text::visible;
 
 /// Exit codes: 0 done, 1 it failed, 2 wrong usage, 3 a check found a violation.
 const FAILED: u8 = 1;
@@ -16,7 +16,7 @@ const USAGE: u8 = 2;
 const VIOLATION: u8 = 3;
 
 /// Why a command ends early.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub enum Failure {
     Reported(Report),
     /// The reader of the output has ended (`kraft consume t | head`). This is not an error.
@@ -27,7 +27,7 @@ pub enum Failure {
     Command(u8),
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Report {
     code: u8,
     what: String,

@@ -2,7 +2,7 @@
 //!
 //! A command gives its result to [`OutputArgs::answer`], which prints it as a [`table`] or as JSON. A command that cannot
 //! go on returns a [`Failure`], which says what failed, why, and what to do next, and has the exit code.
-//! [`Context::doing`] makes one from an error of a file or of the Kafka client.
+//! [`Context::doing`] makes one from an error of a file or of the Kafka client. A check ends with a [`Judgement`].
 
 #![warn(unreachable_pub)]
 
@@ -10,18 +10,21 @@ mod advice;
 mod chosen;
 mod delay;
 mod failure;
+mod judgement;
 mod printing;
 mod secrets;
-mod visible;
 
 pub use advice::{advice, for_topic};
 pub use chosen::{cluster_reminder, note_chosen_cluster};
 pub use delay::report_delay;
 pub use failure::{Context, Failure, Report};
-pub use kraft_text::{counted, duration, grouped, size};
+pub use judgement::{Gap, Judgement, Verdict, Waivers};
+pub use kraft_text::{
+    ShellCommand, command, counted, duration, grouped, printable, quoted, quoted_path, size,
+    visible,
+};
 pub use printing::{
     Format, OutputArgs, clear_screen, hex, line, list, notice, or_dash, or_unknown, overwrite,
-    stdout_failed, stdout_is_terminal, table,
+    stdout_failed, stdout_is_terminal, table, warn,
 };
 pub use secrets::{usage_without_secrets, without_secrets};
-pub use visible::{printable, visible};

@@ -3,6 +3,7 @@
 //! No control character gets through, except for line breaks and tabs. [`table`] escapes these too, and so must whoever
 //! puts a name into a line, with [`visible`].
 
+use std::fmt;
 use std::io::{self, IsTerminal, Write};
 
 use comfy_table::{ContentArrangement, Table};
@@ -10,7 +11,7 @@ use serde::Serialize;
 
 use crate::failure::Failure;
 use crate::secrets::without_secrets;
-use crate::visible::{printable, visible};
+use kraft_text::{printable, visible};
 
 /// The format of a command's output.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, clap::ValueEnum)]
@@ -95,6 +96,12 @@ pub fn clear_screen() -> Result<(), Failure> {
 pub fn notice(text: &str) {
     // Standard error may be closed.
     let _ = writeln!(io::stderr(), "{}", printable(&without_secrets(text)));
+}
+
+/// Prints a warning in one line. The command may still exit with 0, so a comment `Still true:` above each call says why its
+/// result holds all the same. If it may not hold, return a [`Failure`] or a [`Gap`](crate::Gap) instead.
+pub fn warn(text: impl fmt::Display) {
+    notice(&format!("warning: {}", visible(&without_secrets(&text.to_string()))));
 }
 
 pub fn stdout_failed(error: io::Error) -> Failure {

@@ -8,18 +8,6 @@ use std::ffi::OsString;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
 const MASK: &str = "***";
-/// What follows a name with one of these endings, and an equals sign, is secret.
-const NAMES: [&str; 9] = [
-    "password",
-    "passwd",
-    "passphrase",
-    "secret",
-    "pass",
-    "user.info",
-    "keystore.key",
-    "key.pem",
-    "accesskey",
-];
 /// Advice has these in the place of a secret.
 const PLACEHOLDERS: [&str; 2] = ["PASSWORD", "SECRET"];
 
@@ -45,8 +33,10 @@ pub fn usage_without_secrets(mut error: clap::Error, words: &[OsString]) -> clap
         let Some(ContextValue::String(quoted)) = error.get(kind).cloned() else { continue };
         let is_stray = error.kind() == ErrorKind::UnknownArgument && !quoted.starts_with('-');
         let mut sources = words.iter().filter(|word| word.contains(&quoted));
-        let shown = match sources.find(|word| !without_secrets(word).contains(&quoted)) {
-            Some(word) => without_secrets(word),
+        // A password in one word may have spaces.
+        let hidden = |word: &str| without_login(&without_secrets(word));
+        let shown = match sources.find(|word| !hidden(word).contains(&quoted)) {
+            Some(word) => hidden(word),
             None if is_stray && expects_password(&words, &quoted) => MASK.to_owned(),
             None => continue,
         };
@@ -62,14 +52,14 @@ pub fn usage_without_secrets(mut error: clap::Error, words: &[OsString]) -> clap
 fn expects_password(words: &[String], stray: &str) -> bool {
     let is_sign = |pair: &[String]| {
         pair == ["users", "add"]
-            || pair[1] == stray && is_name_of_secret(pair[0].trim_end_matches('='))
+            || pair[1] == stray && ends_with_name_of_secret(pair[0].trim_end_matches('='))
     };
     words.windows(2).any(is_sign)
 }
 
-fn is_name_of_secret(name: &str) -> bool {
-    let name = name.trim_end().to_lowercase();
-    NAMES.iter().any(|ending| name.ends_with(ending))
+fn ends_with_name_of_secret(text: &str) -> bool {
+    let is_border = |letter: char| letter.is_whitespace() || "'\"(/,;".contains(letter);
+    text.trim_end().rsplit(is_border).next().is_some_and(kraft_text::is_name_of_secret)
 }
 
 /// A password may have any letters, so it is hidden up to the end of its quotation or its line.
@@ -78,7 +68,7 @@ fn without_values(text: &str) -> String {
     while let Some((before, value)) = rest.split_once('=') {
         shown.extend([before, "="]);
         rest = value;
-        if is_name_of_secret(before) && !is_placeholder(value) {
+        if ends_with_name_of_secret(before) && !is_placeholder(value) {
             let line = value.lines().next().unwrap_or_default();
             let is_quoted = shown.matches('\'').count() % 2 == 1;
             shown += MASK;

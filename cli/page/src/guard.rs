@@ -1,9 +1,12 @@
 //! Which requests the page's server refuses. It listens only at a loopback address, but other sites in the
 //! same browser can send requests there too.
 
+use std::net::SocketAddr;
+
 use hyper::header::{HOST, HeaderMap, HeaderValue};
 use hyper::{Method, StatusCode};
 use kraft_base::http::host::HostName;
+use kraft_platform::procfs::TcpSocket;
 use subtle::ConstantTimeEq;
 
 /// The page sends its token in this header, which other sites cannot do.
@@ -18,6 +21,33 @@ pub(crate) fn behind_secret<'a>(path: &'a str, secret: Option<&str>) -> Result<&
     match split {
         Some((sent, rest)) if bool::from(sent.as_bytes().ct_eq(secret.as_bytes())) => Ok(rest),
         _ => Err((StatusCode::FORBIDDEN, "open the whole address that 'kraft ui' has printed")),
+    }
+}
+
+/// Refuses a connection of another user of the machine, who must not kill this user's nodes. Only Linux lists its `sockets`.
+pub(crate) fn check_user(
+    sockets: &[TcpSocket],
+    port: u16,
+    client: SocketAddr,
+) -> Result<(), Refusal> {
+    const ROOT: u32 = 0;
+    let at_page = || sockets.iter().filter(|socket| socket.local.port() == port);
+    let Some(listener) = at_page().find(|socket| socket.listens) else { return Ok(()) };
+    let is_client =
+        |at: SocketAddr| (at.ip().to_canonical(), at.port()) == (client.ip(), client.port());
+    let is_open = at_page().any(|socket| socket.peer.is_some_and(is_client));
+    // A browser on Windows has no socket in its Linux, and a closed socket has no user.
+    let mut of_client = sockets
+        .iter()
+        .filter(|it| is_client(it.local) && it.peer.is_some_and(|at| at.port() == port));
+    match is_open
+        && of_client.all(|socket| socket.inode != 0 && [listener.uid, ROOT].contains(&socket.uid))
+    {
+        true => Ok(()),
+        false => Err((
+            StatusCode::FORBIDDEN,
+            "only the user who has started this page can change the cluster",
+        )),
     }
 }
 
@@ -77,6 +107,19 @@ mod tests {
             assert_eq!(status(Method::GET, &[("host", host)]), refused, "{host}");
         }
         assert_eq!(status(Method::GET, &[]), Some(StatusCode::MISDIRECTED_REQUEST));
+    }
+
+    #[test]
+    fn another_user_of_the_machine_is_refused_also_after_closing_the_connection() {
+        let at = |port| SocketAddr::from(([127, 0, 0, 1], port));
+        let listener = TcpSocket { inode: 1, uid: 1000, local: at(80), peer: None, listens: true };
+        let served = TcpSocket { peer: Some(at(5)), listens: false, ..listener };
+        let client =
+            |uid, inode| TcpSocket { inode, uid, local: at(5), peer: Some(at(80)), listens: false };
+        let passes = |sockets: &[TcpSocket]| check_user(sockets, 80, at(5)).is_ok();
+        assert!(passes(&[listener, served, client(1000, 2)]) && passes(&[listener, served]));
+        assert!(!passes(&[listener, served, client(1001, 2)]));
+        assert!(!passes(&[listener, served, client(0, 0)]) && !passes(&[listener]));
     }
 
     #[test]

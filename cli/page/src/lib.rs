@@ -74,7 +74,7 @@ impl Ui {
         let failed = || "cannot serve the page".to_owned();
         let port = listener.local_addr().doing(failed)?.port();
         let happened = latest::Sender::new(Instant::now());
-        let secret = site.is_secured().then(random_id);
+        let secret = (site.is_secured() && !site.is_public).then(random_id);
         let secret_path = secret.as_ref().map(|it| format!("/{it}/")).unwrap_or_default();
         let ui = Ui { port, secret_path, happened: happened.clone() };
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();

@@ -72,9 +72,12 @@ pub(crate) async fn route(stage: &Stage, path: &str, request: Request<Incoming>)
             Ok(Content::json(&found.doing(|| format!("cannot search '{topic}'")).map_err(failed)?))
         }
         _ if stage.site.is_read_only => Err(read_only()),
-        (_, ["topics" | "groups" | "load", ..]) if stage.site.is_protected_elsewhere() => {
+        (_, ["topics" | "groups" | "load" | "nodes", ..])
+            if stage.site.is_protected_elsewhere() =>
+        {
             Err(protected())
         }
+        (_, ["nodes", ..]) if stage.site.has_become_read_only() => Err(read_only()),
         (_, ["topics", topic]) => {
             done(actions::change_topic(&stage.site.asking(), topic, body(request).await?).await)
         }
@@ -98,7 +101,7 @@ fn nothing_here() -> Refusal {
 }
 
 fn protected() -> Refusal {
-    let failure = Failure::new("this page cannot change topics and groups")
+    let failure = Failure::new("this page cannot change the cluster")
         .because("a read-only or confirming profile protects this cluster")
         .next("open the page with 'kraft ui', which obeys that profile");
     (StatusCode::FORBIDDEN, failure.to_string())

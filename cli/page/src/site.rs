@@ -23,6 +23,8 @@ pub struct Site {
     pub is_read_only: bool,
     pub bootstrap: Vec<String>,
     pub access: Access,
+    /// It takes the place of a UI that the user has opened to all, so its address has no secret.
+    pub is_public: bool,
     pub local: Option<Local>,
     /// In the place of a local cluster's own. An optional one is that of these brokers.
     pub registry: Option<Registry>,
@@ -64,14 +66,30 @@ impl Site {
         let place = dir.canonicalize().unwrap_or_else(|_| dir.clone());
         let title = format!("the local cluster in {}", place.display());
         let local = Some(Local { dir, cluster });
-        Site { title, is_read_only: false, bootstrap, access, local, registry: None }
+        Site {
+            title,
+            is_read_only: false,
+            is_public: false,
+            bootstrap,
+            access,
+            local,
+            registry: None,
+        }
     }
 
     /// `name` is that of `--cluster`.
     pub fn remote(name: Option<String>, bootstrap: Vec<String>, access: Access) -> Site {
         let name = name.map(|name| format!(" '{name}'")).unwrap_or_default();
         let title = format!("the cluster{name} at {}", bootstrap.join(", "));
-        Site { title, is_read_only: false, bootstrap, access, local: None, registry: None }
+        Site {
+            title,
+            is_read_only: false,
+            is_public: false,
+            bootstrap,
+            access,
+            local: None,
+            registry: None,
+        }
     }
 
     /// Whether a profile protects this local cluster, and this process does not obey profiles: the
@@ -79,6 +97,13 @@ impl Site {
     pub(crate) fn is_protected_elsewhere(&self) -> bool {
         let is_protected = |local: &Local| protector_of(&local.cluster.cluster_id).is_some();
         !protection::is_watched() && self.local.as_ref().is_some_and(is_protected)
+    }
+
+    /// Whether a profile that was written after the page's start forbids changes of this local cluster.
+    pub(crate) fn has_become_read_only(&self) -> bool {
+        let protector =
+            self.local.as_ref().and_then(|local| protector_of(&local.cluster.cluster_id));
+        protector.is_some_and(|(level, _)| level == protection::Level::ReadOnly)
     }
 
     pub(crate) fn is_secured(&self) -> bool {

@@ -9,6 +9,7 @@ use std::io::{self, ErrorKind, Read, Write};
 use std::net::TcpStream;
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
@@ -30,9 +31,6 @@ pub const STDERR: usize = 2;
 
 /// A script that sleeps so long has done its work, and only keeps its container running.
 const IDLE_SLEEP: Duration = Duration::from_secs(240);
-/// Its commands in the background get this time for their own work.
-const BACKGROUND_TIME: Duration = Duration::from_secs(15);
-const BACKGROUND_POLL: Duration = Duration::from_millis(20);
 
 #[derive(Clone)]
 pub struct Context {
@@ -49,18 +47,20 @@ pub struct Context {
     pub(crate) depth: usize,
     pub(crate) memory: Share,
     pub(crate) image: Arc<dyn Image>,
-    shared: Arc<Shared>,
+    pub(crate) shared: Arc<Shared>,
 }
 
 /// What all commands of one script have in common.
-struct Shared {
+pub(crate) struct Shared {
     /// The first stream for errors, which no redirection changes.
     log: Arc<File>,
     first_lack: OnceLock<String>,
     /// Each running thread has a copy of this.
     threads: Arc<()>,
-    /// Each thread that sleeps for minutes, or waits for another thread, has a copy of this.
-    passive_threads: Arc<()>,
+    /// Each passive thread has a copy of this.
+    pub passive_threads: Arc<()>,
+    /// A thread waits for the script to become idle.
+    pub is_watched: AtomicBool,
 }
 
 impl Context {
@@ -76,6 +76,7 @@ impl Context {
             first_lack: OnceLock::new(),
             threads: Arc::new(()),
             passive_threads: Arc::new(()),
+            is_watched: AtomicBool::new(false),
         });
         let (deadline, most_bytes) = (None, TEXT_BYTES);
         Context {
@@ -145,6 +146,7 @@ impl Context {
     }
 
     pub fn warn_of_ignored(&self, what: &str) {
+        // Still true: these are traps and options that change no command's result.
         self.print_to_log(&format!(
             "sh: warning: kraft stands in for this container, and ignores {what}"
         ));
@@ -189,40 +191,25 @@ impl Context {
 
     /// Sleeps, but fails at the deadline.
     pub fn sleep(&self, time: Duration) -> Status {
-        let began = Instant::now();
         let is_long = time >= IDLE_SLEEP && self.deadline.is_none();
-        let _passive = is_long.then(|| Arc::clone(&self.shared.passive_threads));
-        if is_long {
-            self.image.note_idle(self, self.idleness(time))?;
+        if is_long && time == Duration::MAX && self.thread_count() == 1 {
+            self.image.note_idle(self, Idleness::Final)?;
         }
-        let rest = time.saturating_sub(began.elapsed());
-        thread::sleep(rest.min(self.time_left().unwrap_or(Duration::MAX)));
+        let _passive = is_long.then(|| self.rest()).transpose()?;
+        thread::sleep(time.min(self.time_left().unwrap_or(Duration::MAX)));
         self.check_deadline().map(|()| 0)
     }
 
-    /// Waits for the other commands of a script that has begun to sleep for this time.
-    fn idleness(&self, time: Duration) -> Idleness {
-        if time == Duration::MAX && self.thread_count() == 1 {
-            return Idleness::Final;
-        }
-        let began = Instant::now();
-        let all_are_passive =
-            || Arc::strong_count(&self.shared.passive_threads) > self.thread_count();
-        // One look is not enough: a thread that has waited goes on a moment after the other one's end.
-        let mut quiet_looks = 0;
-        while quiet_looks < 2 {
-            if began.elapsed() > BACKGROUND_TIME {
-                return Idleness::Busy;
-            }
-            thread::sleep(BACKGROUND_POLL);
-            quiet_looks = if all_are_passive() { quiet_looks + 1 } else { 0 };
-        }
-        Idleness::Resting
+    /// A copy that keeps no pipe open.
+    pub(crate) fn without_streams(&self) -> Context {
+        let mut copy = self.clone();
+        copy.streams.fill(Arc::clone(&self.shared.log));
+        copy
     }
 
     /// Waits for the end of a thread, and returns its exit code.
     pub(crate) fn join(&self, thread: JoinHandle<i32>) -> i32 {
-        let _passive = Arc::clone(&self.shared.passive_threads);
+        let _passive = self.passive();
         thread.join().unwrap_or(1)
     }
 

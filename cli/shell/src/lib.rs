@@ -33,6 +33,7 @@ mod arguments;
 mod context;
 mod files;
 mod filters;
+mod idleness;
 mod interpreter;
 mod lack;
 mod limits;
@@ -73,11 +74,7 @@ pub trait Image: Send + Sync {
 /// How a script keeps its container running.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Idleness {
-    /// It has entered `while true`, which it may leave again.
-    Looping,
-    /// It has slept for a while, and another of its commands still runs.
-    Busy,
-    /// It sleeps for minutes, and its other commands sleep too, or have ended.
+    /// Each of its commands has ended, sleeps for minutes, runs a server, or has had the first turn of an endless loop.
     Resting,
     /// It sleeps for ever, and has no other command.
     Final,

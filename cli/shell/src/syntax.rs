@@ -23,6 +23,8 @@ pub(crate) enum Command {
     /// `while` runs the body after a success of the condition, and `until` after a failure.
     /// Only `for ((start; condition; step))` has a step.
     Loop { condition: Box<Command>, continues_on: Outcome, body: Box<Command>, step: Option<Word> },
+    /// No script has this. It stands where the work of a turn ends, in a loop that has no way out.
+    Settle,
     /// `name() body`
     Function { name: String, body: Box<Command> },
     /// `case subject in arms esac`
@@ -102,18 +104,56 @@ impl Parameter {
 }
 
 impl Command {
-    /// Whether its first word is `true` or `:`, as in the condition of an endless loop.
-    pub(crate) fn begins_with_true(&self) -> bool {
+    /// The program with which it begins.
+    fn first_word(&self) -> Option<&str> {
         match self {
-            Command::Simple(words) => {
-                matches!(words.first().map(Word::plain_start), Some("true" | ":"))
-            }
-            Command::Sequence(commands) => commands.first().is_some_and(Command::begins_with_true),
+            Command::Simple(words) => words.first().map(Word::plain_start),
+            Command::Sequence(commands) => commands.first()?.first_word(),
             Command::Chain { first: command, .. } | Command::Redirected { command, .. } => {
-                command.begins_with_true()
+                command.first_word()
             }
-            _ => false,
+            _ => None,
         }
+    }
+
+    /// Marks the body of a `while` with this condition, if that loop has no way out.
+    pub(crate) fn mark_if_endless(&mut self, condition: &Command) {
+        let leaves =
+            |command: &Command| matches!(command.first_word(), Some("break" | "exit" | "return"));
+        let is_endless = matches!(condition.first_word(), Some("true" | ":")) && !self.has(&leaves);
+        if let (true, Command::Sequence(commands)) = (is_endless, self) {
+            let ends_with_pause =
+                commands.last().is_some_and(|last| last.first_word() == Some("sleep"));
+            commands.insert(commands.len() - usize::from(ends_with_pause), Command::Settle);
+        }
+    }
+
+    pub(crate) fn has_endless_loop(&self) -> bool {
+        self.has(&|command| matches!(command, Command::Settle))
+    }
+
+    /// Whether this command, or one within it, is such a one.
+    fn has(&self, is_it: &dyn Fn(&Command) -> bool) -> bool {
+        let within = |command: &Command| command.has(is_it);
+        is_it(self)
+            || match self {
+                Command::Sequence(commands) => commands.iter().any(within),
+                Command::Chain { first, others } => {
+                    within(first) || others.iter().any(|(_, it)| within(it))
+                }
+                Command::Pipe { writers, last } => writers.iter().any(within) || within(last),
+                Command::Case { arms, .. } => arms.iter().any(|arm| within(&arm.body)),
+                Command::Loop { condition, body, .. } => within(condition) || within(body),
+                Command::If { condition, then, otherwise } => {
+                    within(condition) || within(then) || within(otherwise)
+                }
+                Command::Not(command)
+                | Command::Background(command)
+                | Command::Subshell(command)
+                | Command::For { body: command, .. }
+                | Command::Redirected { command, .. } => within(command),
+                _ => false,
+            }
     }
 }
 

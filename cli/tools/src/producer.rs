@@ -8,12 +8,11 @@ use kraft_admin::protection::Action;
 use kraft_admin::signals::Signals;
 use kraft_client::{Acks, Client, ClientError, Producer, ProducerConfig, is_unknown_topic};
 use kraft_formats::moment::now_ms;
-use kraft_model::ErrorCode;
-use kraft_output::{Context, Failure, notice, visible};
+use kraft_output::{Context, Failure, counted, notice, visible};
 use kraft_records::{Codec, NewRecord};
 
 use super::connect::Connect;
-use super::fault::{Fault, code};
+use super::fault::Fault;
 use super::properties::Properties;
 use super::reader::{Parts, Reader, lines, pieces};
 
@@ -79,7 +78,8 @@ struct Sending<'a> {
     is_round_robin: bool,
     /// Opened for the first record, so that an empty input creates no topic.
     producer: Option<Producer>,
-    sent: u64,
+    /// The number of lines that were left out.
+    too_large: usize,
 }
 
 impl Args {
@@ -109,7 +109,7 @@ impl Args {
             largest: properties.number("max.request.size")?.unwrap_or(1024 * 1024),
             is_round_robin: is_round_robin(&properties)?,
             producer: None,
-            sent: 0,
+            too_large: 0,
         };
         block_on(async {
             let mut signals = Signals::catch()?;
@@ -118,8 +118,11 @@ impl Args {
             // What was read before a wrong line or a signal is sent, too.
             let flushed = signals.unless(sending.flush()).await.map_err(Failure::Command)?;
             match (read, flushed) {
-                (Err(Fault::Client(error)), _) => sending.give_up(error, false),
-                (read, Err(error)) => sending.give_up(error, true).and(read.map_err(Failure::from)),
+                (Err(Fault::Client(error)), _) | (_, Err(error)) => Err(sending.give_up(error)),
+                (Ok(()), Ok(())) if sending.too_large > 0 => Err(Failure::new(format!(
+                    "{} above max.request.size, and not sent",
+                    counted(sending.too_large, "line")
+                ))),
                 (read, Ok(())) => Ok(read?),
             }
         })
@@ -183,6 +186,7 @@ impl Sending<'_> {
                 return Err(Fault::Said(text));
             }
             notice(&format!("error: {text}, and is not sent"));
+            self.too_large += 1;
             return Ok(());
         }
         let producer = match &mut self.producer {
@@ -193,7 +197,6 @@ impl Sending<'_> {
             }
         };
         producer.send_record(record).await?;
-        self.sent += 1;
         if self.args.sync {
             producer.flush().await?;
         }
@@ -207,20 +210,10 @@ impl Sending<'_> {
         }
     }
 
-    /// Kafka's tool reports each record that fails, goes on, and exits with 0. This one ends at the first failure, so it
-    /// exits with 0 only if Kafka's would not have written any of the remaining records either.
-    fn give_up(&self, error: ClientError, is_all_read: bool) -> Result<(), Failure> {
-        let acknowledged = self.producer.as_ref().map(Producer::acknowledged);
-        let is_hopeless =
-            acknowledged.is_none() || code(&error) == Some(ErrorCode::TopicAuthorizationFailed);
-        let is_last = is_all_read && acknowledged.is_some_and(|count| count + 1 >= self.sent);
+    /// Kafka's tool reports each record that fails, goes on, and exits with 0. A script would then take its input for written.
+    fn give_up(&self, error: ClientError) -> Failure {
         notice(&format!("ERROR Error when sending message to topic {}", visible(&self.args.topic)));
-        let failure = Failure::from(Fault::Client(error));
-        if self.args.sync || !(is_hopeless || is_last) {
-            return Err(failure);
-        }
-        failure.exit();
-        Ok(())
+        Failure::from(Fault::Client(error))
     }
 }
 

@@ -94,7 +94,10 @@ impl Args {
     }
 
     async fn answer(&self, client: &Client) -> Result<String, Fault> {
-        let targets = self.reassignment_json_file.as_deref().map(targets).transpose()?;
+        let targets = match &self.reassignment_json_file {
+            Some(path) => Some(targets(client, path).await?),
+            None => None,
+        };
         let survey = Survey::of(client).await?;
         match (targets, &self.topics_to_move_json_file) {
             (Some(targets), _) if self.execute => self.execute(client, &survey, targets).await,
@@ -173,6 +176,7 @@ impl Args {
             let (mut throttle, steps) = (Throttle::default(), all_moves(survey, &targets));
             throttle.set_replicas(client, &steps).await?;
             throttle.set_rate(client, &steps, rate, &BTreeSet::new()).await?;
+            // Still true: this is a line of Apache's tool, and the reassignment has begun.
             text += "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.\n";
             text += &format!("The inter-broker throttle limit was set to {rate} B/s\n");
         }
@@ -237,9 +241,9 @@ impl Args {
     }
 }
 
-fn targets(path: &Path) -> Result<Targets, Fault> {
+async fn targets(client: &Client, path: &Path) -> Result<Targets, Fault> {
     let mut targets = Targets::new();
-    for (partition, replicas) in file::targets(path)? {
+    for (partition, replicas) in file::targets(client, path).await? {
         let (name, mut seen) = (java::partition(&partition), BTreeSet::new());
         if let Some(id) = replicas.iter().find(|&&id| !seen.insert(id)) {
             return said(format!(

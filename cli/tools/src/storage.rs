@@ -7,7 +7,7 @@ use kraft_admin::ids::random_id;
 use kraft_local::configuration::{configuration, directories};
 use kraft_local::format::{FormatArgs, format_all};
 use kraft_local::storage::{Identity, read};
-use kraft_output::{Failure, line, notice, visible};
+use kraft_output::{Failure, line, visible, warn};
 
 /// Kafka's name of the metadata.version with which a cluster begins.
 const METADATA_VERSION: &str = "4.0-IV3";
@@ -56,7 +56,8 @@ impl Args {
             }
             Command::Format { flags, release_version, feature, .. } => {
                 if release_version.is_some() || !feature.is_empty() {
-                    notice("warning: --release-version and --feature have no effect; see 'kraft features'");
+                    // Still true: these are levels of Kafka's own formats.
+                    warn("--release-version and --feature have no effect; see 'kraft features'");
                 }
                 format(flags)
             }

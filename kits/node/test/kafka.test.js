@@ -107,12 +107,11 @@ test('an unknown option is an error', async () => {
   })
 })
 
-test('start and the selectors warn of fields that are not theirs', async t => {
-  const { mock } = t.mock.method(process, 'emitWarning', () => {})
-  const kafka = await oneNode({ clientId: 'shop' })
-  assert.match(await kafka.kill({ leader: 't', title: 'the leader' }), /node 1 .* killed/)
-  await kafka.stop()
-  assert.deepEqual(mock.calls.map(it => it.arguments[0].split(':')[0]), ["there is no option 'clientId'", "there is no option 'title'"])
+test('start and the selectors refuse fields that are not theirs', async () => {
+  await assert.rejects(oneNode({ strcit: true }), /no option 'strcit'/)
+  await Kafka.use({ combined: 1 }, async kafka => {
+    await assert.rejects(async () => kafka.kill({ controller: true, staydown: true }), /no option 'staydown'/)
+  })
 })
 
 test('a missing program is an error with its remedy', () => {

@@ -4,6 +4,15 @@ use kraft_model::{Epoch, NodeId, Offset};
 use kraft_storage::VoterEndpoint;
 use serde::{Deserialize, Serialize};
 
+/// The keys in a controller's file on which the durability of records depends. It tells them to the nodes that have a link to it.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct ControllerSettings {
+    /// `unclean.leader.election.enable`
+    pub allows_unclean_elections: bool,
+    /// `broker.rack`
+    pub rack: Option<String>,
+}
+
 /// The quorum from the point of view of one node.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct QuorumView {

@@ -27,6 +27,12 @@ pub enum ConfigError {
     NoValue { origin: String },
     #[error("{origin}: {key}={value}: expected {expected}")]
     Invalid { key: String, value: String, origin: String, expected: String },
+    #[error(
+        "{origin}: {key} would have no effect, so nothing would be protected: {why}. Remove the key to do without it"
+    )]
+    Unprotected { key: String, origin: String, why: &'static str },
+    #[error("{origin}: cannot replace the placeholder in {key}: {why}")]
+    Placeholder { key: String, origin: String, why: String },
     #[error("{key} is missing: {why}")]
     Missing { key: &'static str, why: String },
     /// A valid value that cannot be combined with another key.

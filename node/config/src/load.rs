@@ -18,7 +18,7 @@ use super::reader::Reader;
 use super::source::{self, Layer, Sources};
 use super::{
     Directories, FlushPolicy, NodeConfig, Roles, Seed, Voter, access, cleaner, container,
-    coordinators, endpoint, lacking_logins, listeners, peer_listeners,
+    coordinators, endpoint, lacking_logins, listeners, peer_listeners, placeholders,
 };
 
 pub(super) fn load(sources: &Sources) -> Result<(NodeConfig, Vec<Warning>), ConfigErrors> {
@@ -65,6 +65,7 @@ fn collect(
     warnings: &mut Vec<Warning>,
 ) -> (Layer, container::Extras) {
     let mut given = source::collect(sources, errors, warnings);
+    placeholders::resolve(&mut given, &sources.environment, errors);
     let of_container = match sources.in_container {
         true => container::add_defaults(&mut given, &sources.environment, errors, warnings),
         false => Default::default(),
@@ -78,6 +79,7 @@ pub(super) fn directories(sources: &Sources) -> Result<Directories, ConfigErrors
     let (mut errors, mut warnings) = (Vec::new(), Vec::new());
     let (mut given, _) = collect(sources, &mut errors, &mut warnings);
     given.retain(|key, _| KEYS.contains(&key.as_str()));
+    errors.retain(|error| !matches!(error, ConfigError::Placeholder { key, .. } if !KEYS.contains(&key.as_str())));
     let mut reader = Reader::new(given, errors, warnings);
     let directories = read_directories(&mut reader);
     if reader.errors.is_empty() { Ok(directories) } else { Err(ConfigErrors(reader.errors)) }
@@ -106,6 +108,8 @@ fn read_directories(reader: &mut Reader) -> Directories {
 
 /// The configuration, except for the values that DescribeConfigs shows.
 pub(super) fn read(reader: &mut Reader) -> NodeConfig {
+    // The placeholders are replaced already.
+    reader.is_given(placeholders::PROVIDERS_KEY);
     let roles = roles(reader);
     let Directories { node_id, log_dirs, metadata_log_dir } = read_directories(reader);
     let voters = voters(reader, node_id, roles);

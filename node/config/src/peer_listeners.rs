@@ -4,15 +4,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kraft_base::secure::sasl::SaslSettings;
+use kraft_model::Secret;
 use kraft_model::access::AccessPolicy;
 use kraft_model::metadata::SecurityProtocol;
+use kraft_sasl::Mechanism;
 use kraft_tls::ClientAuth;
 
-use super::Roles;
 use super::listeners::Listeners;
 use super::reader::Reader;
 use super::sasl::{self, OwnLogin};
 use super::tls::{self, ListenerTls};
+use super::{NodeConfig, Roles};
 
 /// What a listener asks of other nodes, and what this node shows at theirs.
 #[derive(Clone, Debug)]
@@ -25,8 +27,8 @@ pub struct PeerListener {
     pub is_between_nodes: bool,
     /// At such a listener with SASL: this node's login, or why it has none.
     pub login: Option<Result<OwnLogin, String>>,
-    /// It asks its clients for nothing, so a link can also do without its TLS.
-    pub is_optional: bool,
+    /// It only encrypts, so it admits whom a listener with PLAINTEXT would.
+    pub is_open: bool,
 }
 
 impl PeerListener {
@@ -70,9 +72,9 @@ pub(super) fn read(
             is_of_controllers,
             is_between_nodes,
             login,
-            is_optional: false,
+            is_open: false,
         };
-        listener.is_optional = !needs_tls && !listener.asks();
+        listener.is_open = !needs_tls && !listener.asks();
         all.insert(listener.name.clone(), listener);
     }
     warn_of_open_listeners(reader, listeners, &all, access.is_some());
@@ -113,5 +115,26 @@ fn warn_of_open_listeners(
             open.join(" or ")
         );
         reader.warn("peer.tls.ca", message);
+    }
+}
+
+impl NodeConfig {
+    /// Lets only this user in at a listener that is added after the loading, whether it comes as a client or as a node.
+    pub fn require_login(&mut self, listener: &str, user: String, password: Secret) {
+        let (mechanisms, plain_users) = (vec![Mechanism::Plain], vec![(user, password)]);
+        let sasl = Arc::new(SaslSettings { mechanisms, plain_users, ..SaslSettings::default() });
+        self.sasl.insert(listener.to_owned(), Arc::clone(&sasl));
+        let for_peers = PeerListener {
+            name: listener.to_owned(),
+            tls: None,
+            sasl: Some(sasl),
+            is_of_controllers: false,
+            is_between_nodes: false,
+            login: None,
+            is_open: false,
+        };
+        if self.peer_tls.as_ref().is_none_or(|tls| tls.is_optional) {
+            self.peer_listeners.insert(listener.to_owned(), for_peers);
+        }
     }
 }

@@ -323,6 +323,9 @@ fn judge(key: &str, Given { value, origin }: &Given) -> Result<Option<&'static s
     let general = listener_key(key).map_or(key, |(_, key)| key);
     let (key, origin) = (key.to_owned(), origin.clone());
     let Some(known) = node_key(general) else {
+        if let Some(why) = unused::refusal(&key, value) {
+            return Err(ConfigError::Unprotected { key, origin, why });
+        }
         return match unused::why(general) {
             Some(why) => Ok(Some(why)),
             // The "key" may be a line of a private key, in Base64.

@@ -24,6 +24,7 @@ const AT_CONTROLLERS: &str = "sasl.mechanism.controller.protocol";
 const KEYS: &str = "sasl.oauthbearer.jwks.endpoint.url";
 const AUDIENCE: &str = "sasl.oauthbearer.expected.audience";
 const ISSUER: &str = "sasl.oauthbearer.expected.issuer";
+const HANDLER: &str = "sasl.server.callback.handler.class";
 const SESSION: &str = "connections.max.reauth.ms";
 
 /// How a node, or a tool, logs in at a node.
@@ -124,6 +125,15 @@ pub(super) fn settings(reader: &mut Reader, listener: &str) -> SaslSettings {
     let mut settings = SaslSettings { session, ..SaslSettings::default() };
     let mut of_file = None;
     for &mechanism in &mechanisms {
+        if let Some(key) = foreign_login_check(reader, listener, mechanism) {
+            let why = format!(
+                "{key} checks the logins with {}, and kraft runs no Java classes",
+                mechanism.name()
+            );
+            note_lack(reader, listener, mechanism.name(), &why);
+            reader.conflict_at(listener, MECHANISMS, &why);
+            continue;
+        }
         // Kafka's precedence (`JaasContext`): the file is read only for a mechanism without a key of its own.
         let (key, modules) = match reader.of_mechanism(listener, mechanism.name(), JAAS) {
             Some(text) => (JAAS, Vec::from_iter(own_module(reader, listener, mechanism, &text))),
@@ -136,7 +146,8 @@ pub(super) fn settings(reader: &mut Reader, listener: &str) -> SaslSettings {
             // With keys only signed tokens count: Kafka's manual has an option `unsecured...` beside them, too.
             Mechanism::OAuthBearer => {
                 let has_keys = of_tokens(reader, listener, KEYS).is_some();
-                let tokens = match !has_keys && modules.iter().any(unsigned::is_named) {
+                let are_signed = has_keys || names_validator(reader, listener);
+                let tokens = match !are_signed && modules.iter().any(unsigned::is_named) {
                     true => unsigned_tokens(reader, listener, key, &modules),
                     false => tokens(reader, listener),
                 };
@@ -199,12 +210,6 @@ fn unsigned_tokens(
     modules: &[Jaas],
 ) -> Option<Tokens> {
     let rules = match modules {
-        _ if has_own_validator(reader, listener) => {
-            let why = "sasl.server.callback.handler.class checks the tokens, and kraft runs no Java classes: \
-                       set sasl.oauthbearer.jwks.endpoint.url=file:PATH";
-            note_lack(reader, listener, Mechanism::OAuthBearer.name(), why);
-            Err(why)
-        }
         [module] => unsigned::Rules::of(module),
         _ => Err("for unsigned tokens the section must have one class; give the other mechanisms \
                   their own sasl.jaas.config"),
@@ -219,16 +224,30 @@ fn unsigned_tokens(
     rules.ok().map(Tokens::unsigned)
 }
 
-/// Whether Kafka would give the tokens to another class than that for unsigned ones. Configurations with such a
-/// class often have an option `unsecured...` only so that Kafka starts.
-fn has_own_validator(reader: &Reader, listener: &str) -> bool {
+/// The key that names another class than Kafka's own to check the logins with this mechanism. Without that class kraft would
+/// admit others: such a configuration often has an option `unsecured...`, or a user, only so that Kafka starts.
+fn foreign_login_check(
+    reader: &Reader,
+    listener: &str,
+    mechanism: Mechanism,
+) -> Option<&'static str> {
     let own = format!("listener.name.{}.", listener.to_ascii_lowercase());
-    let handler =
-        |prefix: &str| reader.unused.get(&format!("{prefix}sasl.server.callback.handler.class"));
+    let prefixes = [&format!("{own}{}.", mechanism.name().to_ascii_lowercase()), &own, ""];
+    let is_foreign = |key: &&str| {
+        let class = prefixes.iter().find_map(|prefix| reader.unused.get(&format!("{prefix}{key}")));
+        class.is_some_and(|class| !class.is_empty() && !class.starts_with("org.apache.kafka."))
+    };
+    let of_tokens =
+        (mechanism == Mechanism::OAuthBearer).then_some("sasl.oauthbearer.jwt.validator.class");
+    [HANDLER].into_iter().chain(of_tokens).find(is_foreign)
+}
+
+/// Whether Kafka's class for signed tokens is named. Kafka then accepts no others.
+fn names_validator(reader: &Reader, listener: &str) -> bool {
+    let own = format!("listener.name.{}.", listener.to_ascii_lowercase());
+    let handler = |prefix: &str| reader.unused.get(&format!("{prefix}{HANDLER}"));
     let class = [&format!("{own}oauthbearer."), &own, ""].into_iter().find_map(handler);
-    class.is_some_and(|it| {
-        !it.is_empty() && !it.ends_with(".OAuthBearerUnsecuredValidatorCallbackHandler")
-    })
+    class.is_some_and(|class| class.ends_with(".OAuthBearerValidatorCallbackHandler"))
 }
 
 /// A key `sasl.oauthbearer.*` of a listener.

@@ -10,6 +10,6 @@ pub fn is_secret(key: &str) -> bool {
     let key = listener_key(key).map_or(key, |(_, key)| key);
     match node_key(key) {
         Some(known) => known.kind == Kind::Secret,
-        None => ["password", "secret", "jaas", "keystore.key"].iter().any(|it| key.contains(it)),
+        None => kraft_text::is_name_of_secret(key),
     }
 }

@@ -47,6 +47,34 @@ fn file(directory: &Path, name: &str, text: &str) -> Sources {
 }
 
 #[test]
+fn a_key_that_protects_is_refused_and_one_that_tunes_is_not() {
+    for key in ["create.topic.policy.class.name", "listener.name.plaintext.max.connections"] {
+        assert!(refused(&[&format!("{key}=1")]).contains(&format!("{key} would have no effect")));
+    }
+    loaded(&["num.network.threads=3", "create.topic.policy.class.name="]).expect("sound");
+    let logins =
+        [SASL, "sasl.enabled.mechanisms=PLAIN", "inter.broker.listener.name=SASL_PLAINTEXT"];
+    let handler = "listener.name.sasl_plaintext.plain.sasl.server.callback.handler.class=my.Ldap";
+    assert!(refused(&[&logins[..], &[handler]].concat()).contains("checks the logins with PLAIN"));
+}
+
+#[test]
+fn a_placeholder_is_replaced_or_refused() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let secrets = directory.path().join("secrets");
+    std::fs::write(&secrets, "rack=north\n").expect("a scratch file");
+    let rack = |key: &str| format!("broker.rack=${{own:{}:{key}}}-${{b}}", secrets.display());
+    let class =
+        "config.providers.own.class=org.apache.kafka.common.config.provider.FileConfigProvider";
+    let (config, warnings) =
+        loaded(&[&rack("rack"), "config.providers=own", class]).expect("sound");
+    assert_eq!((config.rack.as_deref(), warnings), (Some("north-${b}"), Vec::new()));
+    assert!(refused(&[&rack("room"), "config.providers=own", class]).contains("has no key room"));
+    assert!(refused(&[&rack("rack"), class]).contains("does not list 'own'"));
+    assert!(refused(&[&rack("rack"), "config.providers=own"]).contains("cannot load the provider"));
+}
+
+#[test]
 fn members_of_groups_send_heartbeats_within_their_session_timeout() {
     let (config, warnings) = loaded(&[
         "group.consumer.session.timeout.ms=900",

@@ -15,11 +15,13 @@ use kraft_base::partitions::{
     FetchSpec, Fetched, FileRanges, ListOffset, ListedOffset, LogDirInfo, PartitionView,
     ProduceItem, ProduceOrder, Produced, Question, Trouble, Waits, Watch,
 };
+use kraft_base::quorum_view::ControllerSettings;
 use kraft_base::quorum_view::QuorumView;
 use kraft_base::registry::{Checked, Misfit};
 use kraft_base::secure::sasl::Logins;
 use kraft_base::shares::Shares;
 use kraft_config::NodeConfig;
+use kraft_model::NodeId;
 use kraft_model::group::GroupService;
 use kraft_model::metadata::{Broker, Image, NewTopic, Refusal, Request, Response};
 use kraft_model::raft::{VoterChange, VoterChangeError};
@@ -245,6 +247,9 @@ pub trait Backend: Authorizer {
     fn producer_id(&self) -> LocalBoxFuture<'_, Result<i64, ErrorCode>>;
 
     fn quorum(&self) -> LocalBoxFuture<'_, Result<QuorumView, ErrorCode>>;
+
+    /// `None` unless this broker has a link to such a controller.
+    fn controller_settings(&self, controller: NodeId) -> Option<ControllerSettings>;
 
     /// Changes the voters through the quorum's leader (KIP-853). `endpoints` are those of the
     /// voter.

@@ -35,12 +35,14 @@ impl TroubleEntry {
     pub const FULL: i16 = 5;
     /// The leader has held the records from `from` on for long, because the broker with the id `to` has not stored them.
     pub const HELD: i16 = 6;
-    /// Clients wait for the internal topic `name`, which the controller refuses. It lacks `from` brokers, which may be 0.
+    /// Clients wait for the topic `name`, which the controller refuses. It lacks `from` brokers, which may be 0.
     pub const UNCREATED: i16 = 7;
     /// The log of the active controller with the id `to` does not continue the broker's copy of the metadata.
     pub const NOT_CONTINUED: i16 = 8;
     /// A power failure has taken the committed records from `from` up to `to` from the partition.
     pub const LOST: i16 = 9;
+    /// The broker with the id `to` is in an ISR of this leader, and has stopped to fetch.
+    pub const SILENT: i16 = 10;
 
     /// The tag of an entry's reason.
     const REASON_TAG: usize = 0;

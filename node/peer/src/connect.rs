@@ -44,12 +44,7 @@ impl Links {
         let credentials = self.shared.local.credentials.as_ref();
         let identified = match self.shared.pass(true).filter(|_| credentials.is_none()) {
             None => handshake::identify(endpoint, credentials).await,
-            Some(pass) => match pass.identify(endpoint).await {
-                Err(error) if life::dials_without(pass, &error) => {
-                    handshake::identify(endpoint, None).await.or(Err(error))
-                }
-                identified => identified,
-            },
+            Some(pass) => pass.identify(endpoint).await,
         };
         if let Err(error) = &identified
             && (error.is_about_encryption() || matches!(error, HandshakeError::RefusedByPeer(_)))

@@ -132,6 +132,7 @@ mod tests {
             incarnation: Incarnation(9),
             endpoint: ("127.0.0.1".to_owned(), 1),
             credentials: None,
+            settings: None,
         }
     }
 

@@ -134,7 +134,6 @@ impl Guard {
                 }
             }
             (None, None) if is_encrypted_enough => self.by_certificate(arrival),
-            (_, None) if self.is_open(arrival) => Ok(Admission::OPEN),
             _ => Err(format!(
                 "has {}, also for nodes: give all nodes this protocol for it, and their keys and logins ('Logins between \
                  nodes' in docs/security.md)",
@@ -145,7 +144,7 @@ impl Guard {
 
     /// Whether the peer gets in as at a listener with PLAINTEXT.
     fn is_open(&self, arrival: &Arrival) -> bool {
-        self.listener.is_optional && (self.allows_plaintext || arrival.from.is_loopback())
+        self.listener.is_open && (self.allows_plaintext || arrival.from.is_loopback())
     }
 
     fn by_certificate(&self, arrival: &Arrival) -> Decision {

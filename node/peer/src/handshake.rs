@@ -14,6 +14,7 @@ use std::io::Cursor;
 use bytes::Bytes;
 use futures_util::{SinkExt, StreamExt};
 use kraft_base::limits::HANDSHAKE_TIME;
+use kraft_base::quorum_view::ControllerSettings;
 use kraft_config::Roles;
 use kraft_model::metadata::FormatLevel;
 use kraft_model::raft::CommitPoint;
@@ -48,6 +49,8 @@ pub struct LocalPeer {
     pub endpoint: Endpoint,
     /// With certificates all connections between nodes are encrypted.
     pub credentials: Option<Credentials>,
+    /// Only a controller has them.
+    pub settings: Option<ControllerSettings>,
 }
 
 /// Why a node dials another one.
@@ -216,6 +219,7 @@ impl LocalPeer {
             incarnation: Incarnation(random),
             endpoint: (String::new(), 0),
             credentials,
+            settings: None,
         }
     }
 
@@ -250,6 +254,7 @@ impl LocalPeer {
             ticket,
             received,
             commit_point,
+            settings: self.settings.clone(),
         }
     }
 

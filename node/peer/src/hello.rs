@@ -1,5 +1,6 @@
 //! The first message of a handshake.
 
+use kraft_base::quorum_view::ControllerSettings;
 use kraft_config::Roles;
 use kraft_model::metadata::FormatLevel;
 use kraft_model::raft::CommitPoint;
@@ -39,6 +40,8 @@ pub struct Hello {
     /// The last batch of metadata that the node has replayed (Q15).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub commit_point: Option<CommitPoint>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub settings: Option<ControllerSettings>,
 }
 
 impl Hello {

@@ -126,20 +126,7 @@ async fn dial(
         return attempt(Shown::Credentials(credentials)).await;
     }
     let is_to_controller = shared.table().known.controllers().get(&peer) == Some(endpoint);
-    let Some(pass) = shared.pass(is_to_controller) else { return attempt(Shown::Nothing).await };
-    let error = match attempt(Shown::Pass(pass)).await {
-        Err(error) if dials_without(pass, &error) => error,
-        dialled => return dialled,
-    };
-    let Ok(opened) = attempt(Shown::Nothing).await else { return Err(error) };
-    warn!(%peer, error = %report(&error), "the link is not encrypted");
-    Ok(opened)
-}
-
-/// Whether an attempt without the pass follows one that has ended with `error`.
-pub(super) fn dials_without(pass: &Pass, error: &HandshakeError) -> bool {
-    use HandshakeError::{Dial, Refused, Slow};
-    !matches!(error, Dial { .. } | Slow | Refused { .. }) && pass.is_optional
+    attempt(shared.pass(is_to_controller).map_or(Shown::Nothing, Shown::Pass)).await
 }
 
 async fn dial_with(

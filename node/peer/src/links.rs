@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use futures_util::future::BoxFuture;
 use kraft_base::faults::Faults;
+use kraft_base::quorum_view::ControllerSettings;
 use kraft_base::rarely::Rarely;
 use kraft_model::metadata::{FormatLevel, Image};
 use kraft_model::raft::CommitPoint;
@@ -179,6 +180,11 @@ impl Links {
     /// The highest format level of a controller or broker to which there is a link.
     pub fn newest_of(&self, peer: NodeId) -> Option<FormatLevel> {
         self.shared.table().newest_of(peer)
+    }
+
+    /// What a controller to which there is a link has told of its file.
+    pub fn settings_of(&self, controller: NodeId) -> Option<ControllerSettings> {
+        self.shared.table().settings_of(controller)
     }
 
     /// Sets the endpoints of the registered brokers.

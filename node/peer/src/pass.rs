@@ -20,8 +20,6 @@ const PROTOCOLS: &[&[u8]] = &[LOGIN_PROTOCOL, PROTOCOL];
 pub struct Pass {
     pub tls: Option<Arc<Client>>,
     pub login: Option<OwnLogin>,
-    /// If the handshake with it fails, the link does without.
-    pub is_optional: bool,
 }
 
 /// A node's passes. There is none for a listener with PLAINTEXT.
@@ -39,7 +37,6 @@ impl Pass {
         Ok(Pass {
             tls: tls.transpose().map_err(|why| why.to_string())?.map(Arc::new),
             login: listener.login.clone().transpose()?,
-            is_optional: listener.is_optional,
         })
     }
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_base::limits::UNPROVED_LINKS;
+use kraft_base::quorum_view::ControllerSettings;
 use kraft_model::metadata::{FormatLevel, Image, LinkCondition, PeerAccess};
 use kraft_model::raft::CommitPoint;
 use kraft_model::{Incarnation, NodeId};
@@ -123,6 +124,11 @@ impl Table {
     pub(crate) fn newest_of(&self, peer: NodeId) -> Option<FormatLevel> {
         let hellos = self.links.values().map(|up| &up.hello);
         hellos.filter(|hello| hello.node == peer && has_role(hello)).map(Hello::newest).min()
+    }
+
+    pub(crate) fn settings_of(&self, controller: NodeId) -> Option<ControllerSettings> {
+        let mut hellos = self.links.values().map(|up| &up.hello);
+        hellos.find(|hello| hello.node == controller && hello.controller)?.settings.clone()
     }
 
     pub(crate) fn commit_point_on(&self, link: LinkId) -> Option<CommitPoint> {

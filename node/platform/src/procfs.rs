@@ -18,7 +18,9 @@ pub struct Stat {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TcpSocket {
+    /// 0 when its process has closed it.
     pub inode: u64,
+    pub uid: u32,
     pub local: SocketAddr,
     pub peer: Option<SocketAddr>,
     pub listens: bool,
@@ -94,9 +96,10 @@ pub fn tcp_sockets() -> io::Result<Vec<TcpSocket>> {
 fn parse_socket(line: &str) -> Option<TcpSocket> {
     const LISTEN: &str = "0A";
     let fields = Vec::from_iter(line.split_ascii_whitespace());
-    let [_, local, peer, state, _, _, _, _, _, inode, ..] = fields[..] else { return None };
+    let [_, local, peer, state, _, _, _, uid, _, inode, ..] = fields[..] else { return None };
     Some(TcpSocket {
         inode: inode.parse().ok()?,
+        uid: uid.parse().ok()?,
         local: parse_address(local)?,
         peer: parse_address(peer).filter(|peer| peer.port() != 0),
         listens: state == LISTEN,

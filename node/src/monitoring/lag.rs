@@ -7,8 +7,7 @@
 //! ```
 //!
 //! Each broker reports the groups that it coordinates. A follower's high watermark can be old, so
-//! those of all partitions come from their leaders. A partition whose leader does not respond has
-//! no lag in the metrics.
+//! those of all partitions come from their leaders. A lag that is unknown is left out, and counted.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt::Write;
@@ -133,10 +132,15 @@ impl Known {
 
     fn by_leader(&self) -> BTreeMap<NodeId, BTreeSet<TopicPartition>> {
         let mut wanted: BTreeMap<NodeId, BTreeSet<TopicPartition>> = BTreeMap::new();
-        for it in self.offsets().take(METRICS_OFFSETS).chain(self.shared()) {
-            let leader = it.topic.partitions.get(&it.partition).and_then(|it| it.leader);
-            if let Some(leader) = leader {
-                wanted.entry(leader).or_default().insert(it.id());
+        let read = self.offsets().take(METRICS_OFFSETS).chain(self.shared());
+        for topic in BTreeMap::from_iter(read.map(|it| (it.topic.id, it.topic))).into_values() {
+            for (&partition, state) in &topic.partitions {
+                if let Some(leader) = state.leader {
+                    wanted
+                        .entry(leader)
+                        .or_default()
+                        .insert(TopicPartition { topic: topic.id, partition });
+                }
             }
         }
         wanted
@@ -146,13 +150,31 @@ impl Known {
         let mut offsets = header(OFFSET, "Offset that the group has committed");
         let mut lags = header(LAG, "Records between the committed offset and the high watermark");
         let mut all = self.offsets();
+        let mut unknown = BTreeMap::<(&str, &str), usize>::new();
+        let mut to_read = HashMap::new();
         for it in all.by_ref().take(METRICS_OFFSETS) {
             let labels = it.labels("consumergroup");
             // Writing into a string does not fail.
             let _ = writeln!(offsets, "{OFFSET}{labels} {}", it.offset);
-            if let Some(end) = ends.get(&it.id()) {
-                let _ = writeln!(lags, "{LAG}{labels} {}", (end.0 - it.offset).max(0));
+            // Without an offset, a partition counts unless it is known to have no records.
+            let without_offsets =
+                *to_read.entry(it.topic.id).or_insert_with(|| maybe_written(it.topic, ends));
+            let count = unknown.entry((it.group, &it.topic.name)).or_insert(without_offsets);
+            let end = ends.get(&it.id()).map(|end| end.0);
+            *count -= usize::from(end != Some(0));
+            match end.filter(|end| *end >= it.offset) {
+                Some(end) => _ = writeln!(lags, "{LAG}{labels} {}", end - it.offset),
+                None => *count += 1,
             }
+        }
+        lags += &header(
+            UNKNOWN,
+            "Partitions without an offset, with one beyond the end, or without a leader",
+        );
+        for ((group, topic), count) in unknown {
+            let group = escaped(group);
+            let _ =
+                writeln!(lags, "{UNKNOWN}{{consumergroup=\"{group}\",topic=\"{topic}\"}} {count}");
         }
         lags += &header(SHARE_LAG, "Records that the share group has not finished");
         for it in self.shared() {
@@ -170,9 +192,17 @@ impl Known {
     }
 }
 
+/// The number of partitions that are not known to be empty.
+fn maybe_written(topic: &Topic, ends: &HashMap<TopicPartition, Offset>) -> usize {
+    let ids =
+        topic.partitions.keys().map(|&partition| TopicPartition { topic: topic.id, partition });
+    ids.filter(|id| ends.get(id) != Some(&Offset::ZERO)).count()
+}
+
 /// The names that common exporters use, so that existing dashboards and alerts work.
 const OFFSET: &str = "kafka_consumergroup_current_offset";
 const LAG: &str = "kafka_consumergroup_lag";
+const UNKNOWN: &str = "kraft_consumergroup_partitions_without_lag";
 const SHARE_LAG: &str = "kraft_share_group_lag";
 const OMITTED: &str = "kraft_consumergroup_offsets_omitted";
 
@@ -187,7 +217,7 @@ mod tests {
     const TOPIC: TopicId = TopicId(7);
 
     fn known() -> Known {
-        let partitions = [0, 1].map(|number| (number, Partition::default()));
+        let partitions = [0, 1, 3].map(|number| (number, Partition::default()));
         let topic = Topic { id: TOPIC, name: "t".into(), partitions: partitions.into() };
         let mut image = Image::default();
         image.topic_ids.insert("t".into(), TOPIC);
@@ -207,18 +237,24 @@ mod tests {
     }
 
     #[test]
-    fn a_lag_is_missing_if_the_leader_has_not_responded() {
-        let ends = HashMap::from([(TopicPartition { topic: TOPIC, partition: 1 }, Offset(7))]);
-        let text = known().text(&ends);
-        let samples: Vec<&str> = text.lines().filter(|line| !line.starts_with('#')).collect();
-        let labels =
-            |partition| format!(r#"{{consumergroup="a\"b\\",topic="t",partition="{partition}"}}"#);
-        let expected = [
-            format!("{OFFSET}{} 5", labels(0)),
-            format!("{OFFSET}{} 5", labels(1)),
-            format!("{LAG}{} 2", labels(1)),
-            format!("{OMITTED} 0"),
-        ];
-        assert_eq!(samples, expected);
+    fn a_lag_that_is_unknown_is_left_out_and_counted() {
+        let at = |partition, end| (TopicPartition { topic: TOPIC, partition }, Offset(end));
+        let group = r#"consumergroup="a\"b\\",topic="t""#;
+        let labels = |partition| format!(r#"{{{group},partition="{partition}"}}"#);
+        // Partition 0 has no leader, or ends before its offset. Partition 3 has no offset.
+        for (ends, unknown) in
+            [(vec![at(3, 0)], 1), (vec![at(0, 0), at(3, 0)], 1), (vec![at(0, 4), at(3, 1)], 2)]
+        {
+            let text = known().text(&ends.into_iter().chain([at(1, 7)]).collect());
+            let samples: Vec<&str> = text.lines().filter(|line| !line.starts_with('#')).collect();
+            let expected = [
+                format!("{OFFSET}{} 5", labels(0)),
+                format!("{OFFSET}{} 5", labels(1)),
+                format!("{LAG}{} 2", labels(1)),
+                format!("{UNKNOWN}{{{group}}} {unknown}"),
+                format!("{OMITTED} 0"),
+            ];
+            assert_eq!(samples, expected);
+        }
     }
 }

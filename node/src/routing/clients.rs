@@ -15,6 +15,7 @@ use kraft_base::partitions::{
     FetchSpec, Fetched, FileRanges, ListOffset, ListedOffset, LogDirInfo, ProduceItem,
     ProduceOrder, Produced, Question, Trouble, Waits, Watch,
 };
+use kraft_base::quorum_view::ControllerSettings;
 use kraft_base::quorum_view::QuorumView;
 use kraft_base::registry::{Checked, Misfit};
 use kraft_base::secure::sasl::Logins;
@@ -23,6 +24,7 @@ use kraft_broker::coordinator::TransactionCoordinators;
 use kraft_broker::shard::Partitions;
 use kraft_config::NodeConfig;
 use kraft_controller::client::ControllerClient;
+use kraft_model::NodeId;
 use kraft_model::access::{Client, ResourceType};
 use kraft_model::limits::PRODUCER_ID_BLOCK;
 use kraft_model::metadata::{Broker, Image, NewTopic, Refusal, Request, Response};
@@ -32,6 +34,7 @@ use kraft_model::transaction::{Producer, TransactionState};
 use kraft_model::{
     BrokerEpoch, ClusterId, ErrorCode, LeaderEpoch, Offset, TopicPartition, transaction,
 };
+use kraft_peer::Links;
 use kraft_protocol::quota::Usage;
 use kraft_protocol::{Authorizer, Backend, Operation, RecentlyFenced, RequestMetrics, Resource};
 use kraft_storage::{VoterEndpoint, file_system_size};
@@ -61,6 +64,7 @@ pub(crate) struct BrokerBackend {
     /// To the schema registry.
     pub http: mpsc::Sender<Opened>,
     pub controller: ControllerClient,
+    pub links: Links,
     pub producer_ids: Arc<Mutex<std::ops::Range<i64>>>,
     pub audit: Audit,
     pub usage: Arc<Usage>,
@@ -291,6 +295,10 @@ impl Backend for BrokerBackend {
             troubles.extend(self.controller.refused_by().await.map(Trouble::NotContinued));
             troubles
         })
+    }
+
+    fn controller_settings(&self, controller: NodeId) -> Option<ControllerSettings> {
+        self.links.settings_of(controller)
     }
 
     fn note_refused_topic(&self, topic: NewTopic, refusal: Refusal) {

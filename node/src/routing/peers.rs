@@ -300,6 +300,7 @@ mod tests {
                 incarnation: Incarnation::ZERO,
                 endpoint: ("127.0.0.1".to_owned(), 1),
                 credentials: None,
+                settings: None,
             };
             let (events, _) = mpsc::channel(1);
             let links = Links::new(local, Arc::new(|_| Ok(())), Timing::default(), events);

@@ -1,4 +1,4 @@
-//! The internal topics that clients have needed and the controller has refused, for `kraft health`.
+//! The topics that clients or `KAFKA_CREATE_TOPICS` have needed and the controller has refused, for `kraft health`.
 //!
 //! A topic that nobody needs is no problem: many clusters of one broker could not create `__transaction_state`.
 
@@ -19,7 +19,7 @@ const REMEMBERED: Duration = Duration::from_secs(10 * 60);
 /// `kraft status` waits only briefly for a broker. After this time the last refusal counts.
 const QUESTION_TIME: Duration = Duration::from_millis(100);
 
-/// By the names of the topics, of which there are three.
+/// By the names of the topics: three internal ones, and those of the variable.
 #[derive(Clone, Default)]
 pub(crate) struct RefusedTopics(Arc<Mutex<BTreeMap<String, Refused>>>);
 

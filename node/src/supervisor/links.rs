@@ -2,8 +2,10 @@
 
 use std::sync::Arc;
 
+use kraft_base::quorum_view::ControllerSettings;
 use kraft_config::NodeConfig;
 use kraft_model::metadata::Endpoint;
+use kraft_model::metadata::config::{UNCLEAN_LEADER_ELECTION, parse_bool};
 use kraft_peer::{Credentials, Hello, Links, LocalPeer, Timing};
 use kraft_storage::VoterEndpoint;
 
@@ -30,6 +32,7 @@ pub(super) fn start_links(
         roles: config.roles,
         endpoint,
         credentials,
+        settings: config.roles.controller.then(|| settings(config)),
     };
     let policy = config.clone();
     let admit = Arc::new(move |hello: &Hello| admit(&policy, hello));
@@ -38,6 +41,14 @@ pub(super) fn start_links(
     let links = Links::dialled_on(threads, me, admit, Timing::default(), orders, dispatcher);
     links.require(identity.level());
     Ok(links)
+}
+
+fn settings(config: &NodeConfig) -> ControllerSettings {
+    let unclean = config.topic_defaults.get(UNCLEAN_LEADER_ELECTION).and_then(|it| parse_bool(it));
+    ControllerSettings {
+        allows_unclean_elections: unclean.unwrap_or_default(),
+        rack: config.rack.clone(),
+    }
 }
 
 /// Whether a node may have a link to this one. The handshake has already compared the cluster ids.

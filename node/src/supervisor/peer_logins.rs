@@ -31,8 +31,7 @@ pub(super) fn load(config: &NodeConfig) -> (Passes, Vec<NoLogin>) {
         let listener = config.peer_listeners.get(name?).filter(|it| it.is_between_nodes)?;
         let pass = Pass::of_node(listener);
         let checked = pass.clone().and_then(|_| check_certificate(config, listener));
-        let fault = checked.err().filter(|_| !listener.is_optional);
-        faults.extend(fault.map(|why| NoLogin { listener: listener.name.clone(), why }));
+        faults.extend(checked.err().map(|why| NoLogin { listener: listener.name.clone(), why }));
         pass.ok()
     };
     let to_controllers = load(config.controller_listeners.first());

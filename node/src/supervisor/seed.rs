@@ -11,6 +11,7 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 use tracing::warn;
 
+use crate::routing::refused_topics::RefusedTopics;
 use crate::routing::users::{self, PATIENCE};
 
 /// Starts the work. The result is true once `serves` is, and clients can see what could be created at once.
@@ -19,6 +20,7 @@ pub(super) fn plant(
     controller: &ControllerClient,
     images: &watch::Receiver<Arc<Image>>,
     mut serves: watch::Receiver<bool>,
+    refused: RefusedTopics,
 ) -> watch::Receiver<bool> {
     if seed.topics.is_empty() && seed.users.is_empty() {
         return serves;
@@ -38,7 +40,8 @@ pub(super) fn plant(
             let image = images.borrow_and_update().clone();
             topics.retain(|topic| image.topic_named(&topic.name).is_none());
             let new_users = create_users(&controller, &mut users).await;
-            let created = create_topics(&controller, &mut topics, !*planted.borrow()).await;
+            let created =
+                create_topics(&controller, &mut topics, &refused, !*planted.borrow()).await;
             let mut arrivals = images.clone();
             let arrived = arrivals.wait_for(|image| {
                 created.iter().all(|name| image.topic_named(name).is_some())
@@ -83,6 +86,7 @@ async fn create_users(
 async fn create_topics(
     controller: &ControllerClient,
     topics: &mut Vec<NewTopic>,
+    refused: &RefusedTopics,
     is_first_attempt: bool,
 ) -> Vec<String> {
     let mut created = Vec::new();
@@ -94,6 +98,9 @@ async fn create_topics(
         return created;
     };
     for (name, result) in results {
+        if let (Some(topic), Err(why)) = (topics.iter().find(|topic| topic.name == name), &result) {
+            refused.note(topic.clone(), why.clone());
+        }
         match result {
             Err(why) if why.code == ErrorCode::InvalidReplicationFactor => {
                 if is_first_attempt {

@@ -43,6 +43,7 @@ use crate::monitoring::metrics::Metrics;
 use crate::routing::clients::BrokerBackend;
 use crate::routing::local::FaultyBackend;
 use crate::routing::metadata::MetadataRoutes;
+use crate::routing::refused_topics::RefusedTopics;
 use crate::routing::registry::RegistryJobs;
 use crate::routing::shards::{PeerLinks, ShardController};
 
@@ -117,14 +118,21 @@ pub(super) async fn start_broker(
     children.spawn("the reporter of disk space", reports.run());
     let (registry, jobs) = RegistryJobs::new(&partitions);
     let (http, handed) = mpsc::channel(REGISTRY_CONNECTIONS);
+    let refused_topics = RefusedTopics::default();
     let backend = BrokerBackend {
         config: config.clone(),
         cluster: identity.cluster,
         cluster_name: identity.cluster_name().into(),
-        serves: seed::plant(&config.seed, &controller, &image_seen, serves_seen),
+        serves: seed::plant(
+            &config.seed,
+            &controller,
+            &image_seen,
+            serves_seen,
+            refused_topics.clone(),
+        ),
         image: image_seen,
         recently_fenced: recently_fenced.clone(),
-        refused_topics: Default::default(),
+        refused_topics,
         broker_epoch: epoch_seen,
         partitions: partitions.clone(),
         shares: transactions.shares(),
@@ -133,6 +141,7 @@ pub(super) async fn start_broker(
         coordinators,
         transactions,
         controller: controller.clone(),
+        links: links.clone(),
         producer_ids: Arc::new(Mutex::new(0..0)),
         audit: Audit::open(config.audit.as_ref(), config.node_id).map_err(NodeError::Audit)?,
         usage: Arc::new(Usage::new(&config, metrics.quotas.clone())),

@@ -76,8 +76,9 @@ fn only_the_parts_that_are_named_are_deleted() {
     write(&local, "topics: [{name: orders, config: {}}]\nacls: []");
     assert!(ends(&local, 0, "apply k.yaml").contains("kept without --delete topics: 007; null"));
     ends(&local, 2, "apply k.yaml --delete topics,quotas");
+    assert!(ends(&local, 1, "apply k.yaml --delete topics,acls").contains("add 'owns:'"));
     assert_eq!(exported(&local), before);
-    ends(&local, 0, "apply k.yaml --delete topics,acls");
+    ends(&local, 0, "apply k.yaml --delete topics,acls --yes");
     assert_eq!(
         exported(&local),
         json!({ "topics": [before["topics"][2]], "acls": [], "quotas": before["quotas"] })
@@ -222,7 +223,7 @@ fn a_dry_run_refuses_what_its_user_may_not_do() {
     ends(&local, 0, "acls allow CN=ann delete --topic a");
     as_ann(1, "acls allow bob read --topic a --dry-run");
     as_ann(1, "topics delete a b");
-    assert!(as_ann(0, "export").contains("# the settings of topic 'a' are missing"));
+    assert!(as_ann(1, "export").contains("# the settings of topic 'a' are missing"));
     ends(&local, 0, "acls allow CN=ann delete --whole-cluster");
     as_ann(0, "topics delete a b");
 }
@@ -282,7 +283,7 @@ fn a_new_factor_is_checked_with_the_files_minimum_and_with_running_moves() {
     declare(3, "min.insync.replicas: 3");
     shows("replication_factor 2 to 3 -> 3");
     assert!(ends(&local, 1, "apply k.yaml").contains("other reassignments are running"));
-    assert!(ends(&local, 0, "export").contains("# some partitions of topic 't'"));
+    assert!(ends(&local, 1, "export").contains("# some partitions of topic 't'"));
 }
 
 #[test]
@@ -350,7 +351,8 @@ fn a_user_with_some_rights_makes_all_of_a_file_or_nothing() {
     ends(&local, 0, "partitions move uneven/0 --to 1,2");
     // Ann cannot tell this from a partition that is moving.
     write(&local, "topics: [{name: uneven, replication_factor: 1}]");
-    as_ann(0, "apply k.yaml --check");
+    as_ann(1, "apply k.yaml --check");
+    as_ann(0, "apply k.yaml --check --waive replication-factor");
     write(&local, "topics: [{name: orders}]");
     assert!(as_ann(1, "apply k.yaml --check").contains("you may not describe topic 'orders'"));
     ends(&local, 0, "acls allow CN=ann alter create --topic * --whole-cluster");

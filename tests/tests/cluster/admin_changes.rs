@@ -137,7 +137,9 @@ fn no_schema_is_registered_if_one_would_be_refused() {
     assert_eq!(ask(&local, "schemas delete paid-value --dry-run")["versions"], json!([1]));
     assert_eq!(ask(&local, "schemas list"), before);
     for (subject, is_slip) in [("piad-value", true), ("paid", true), ("sent-value", false)] {
-        let said = warnings(&local, &format!("schemas check all/Kind.avsc --subject {subject}"));
+        let check = format!("schemas check all/Kind.avsc --subject {subject}");
+        assert_eq!(local.failure(&words(&check)).0, 1, "nothing is compared");
+        let said = warnings(&local, &format!("{check} --waive new-subject"));
         assert_eq!(said.contains("Do you mean 'paid-value'?"), is_slip, "{subject}: {said}");
     }
 }

@@ -47,7 +47,7 @@ fn a_suspected_mistake_stops_every_change_unless_there_is_consent() {
     says(&local, 1, "apply k.yaml --delete topics", &["was not filled in", "nothing is changed"]);
     has_topics(&local, "invoices old");
 
-    write(&local, "topics: [{name: invoices}]");
+    write(&local, "topics: [{name: invoices}]\nowns: {topics: '*'}");
     said(&local, 0, "apply k.yaml --delete topics");
     has_topics(&local, "invoices");
     write(&local, "topics: [{name: invocies}]");
@@ -119,7 +119,7 @@ fn an_acl_that_the_cluster_shows_under_another_name_is_not_deleted() {
     write(&local, "acls: [{principal: 'User:sa-4kq7x2', allow: read, topic: orders}]");
     let unknown = Relay { exchange: Some(Arc::new(with_two_names)), ..Relay::default() };
     let line =
-        format!("apply k.yaml --delete acls --timeout-ms 3000 -b {}", unknown.before(&local));
+        format!("apply k.yaml --delete acls --yes --timeout-ms 3000 -b {}", unknown.before(&local));
     says(&local, 1, &line, &["nothing is deleted", "but does not show it: ACL"]);
 
     // Without its features, kraft does not know itself.
@@ -147,7 +147,8 @@ fn one_refused_acl_of_a_request_is_named_and_the_others_count_as_made() {
         &local,
         "topics: []\nacls: [{principal: 'User:a', allow: describe, topic: t, cluster: true}]",
     );
-    let output = local.output(&words(&format!("apply k.yaml --delete topics -o json -b {relay}")));
+    let output =
+        local.output(&words(&format!("apply k.yaml --delete topics --yes -o json -b {relay}")));
     let (_, outcomes): (Vec<_>, Vec<_>) = outcomes(&output.stdout).into_iter().unzip();
     assert_eq!(outcomes, ["made", "not-made", "not-made"]);
     let error = String::from_utf8_lossy(&output.stderr);

@@ -163,8 +163,8 @@ fn groups_are_listed_with_their_lag_by_topic_and_watched() {
     let local = up("--combined 1 --topic a:2 --topic b");
     local.feed(&["produce", "a"], b"1\n2\n");
     local.feed(&["produce", "b"], b"3\n");
-    said(&local, 0, "groups reset-offsets both --topic a --topic b --by-duration PT1H");
-    said(&local, 0, "groups reset-offsets one --topic a --to-latest");
+    said(&local, 0, "groups reset-offsets both --topic a --topic b --by-duration PT1H --create");
+    said(&local, 0, "groups reset-offsets one --topic a --to-latest --create");
     assert_eq!(lags(&local, "groups list"), json!({"both": 3, "one": 0}));
     assert_eq!(lags(&local, "groups list --topic b"), json!({"both": 1}));
     says(&local, 1, "groups list --topic c", &["topic 'c' does not exist"]);
@@ -186,10 +186,11 @@ fn a_change_of_groups_is_checked_whole_and_also_in_a_dry_run() {
     let local = up("--combined 1 --topic t:2");
     says(
         &local,
-        0,
+        1,
         "groups reset-offsets idle --topic t:0 --to-latest",
-        &["'idle' does not exist"],
+        &["there is no group 'idle'"],
     );
+    said(&local, 0, "groups reset-offsets idle --topic t:0 --to-latest --create");
     says(&local, 0, "groups reset-offsets idle --shift-by 1", &["no offset to shift in t/1"]);
     says(&local, 1, "groups reset-offsets idle --topic t:1 --shift-by 1", &["no offset in t/1"]);
     let _member = Running::start(&local, "consume t --group busy");
@@ -222,7 +223,7 @@ fn a_change_of_groups_is_checked_whole_and_also_in_a_dry_run() {
 fn a_hurt_cluster_shows_what_is_known_and_names_the_cause() {
     let local = up("--controllers 1 --brokers 3");
     said(&local, 0, "topics create t -p 3 -r 1");
-    said(&local, 0, "groups reset-offsets g --topic t --to-earliest");
+    said(&local, 0, "groups reset-offsets g --topic t --to-earliest --create");
     local.feed(&words("produce t --partition 0"), b"1\n");
     said(&local, 0, "kill --leader t/1 --stay-down");
     eventually("the partition has no leader", || {
@@ -249,7 +250,11 @@ fn the_number_of_requests_does_not_grow_with_groups_and_partitions() {
     let local = up(&format!("--combined 1 --topic t:{COUNT}"));
     for number in 0..COUNT {
         local.feed(&words(&format!("produce t --partition {number}")), b"1\n");
-        said(&local, 0, &format!("groups reset-offsets g{number} --topic t --to-earliest"));
+        said(
+            &local,
+            0,
+            &format!("groups reset-offsets g{number} --topic t --to-earliest --create"),
+        );
     }
     let relay = Relay::default();
     let address = relay.before(&local);
@@ -269,11 +274,11 @@ fn the_number_of_requests_does_not_grow_with_groups_and_partitions() {
 #[test]
 fn a_service_with_few_apis_is_described_as_far_as_it_tells() {
     let local = up("--combined 1 --topic t");
-    said(&local, 0, "groups reset-offsets g --topic t --to-earliest");
+    said(&local, 0, "groups reset-offsets g --topic t --to-earliest --create");
     let address = Relay { versions: Some(&EVENT_HUBS), ..Relay::default() }.before(&local);
     says(
         &local,
-        0,
+        1,
         &format!("health -b {address}"),
         &["1 of 1 broker", "the controllers are not checked"],
     );
@@ -290,11 +295,16 @@ fn a_service_with_few_apis_is_described_as_far_as_it_tells() {
 #[test]
 fn a_user_who_may_only_look_gets_answers_and_no_passing_dry_run() {
     let local = up("--combined 1 --secure --topic t");
-    said(&local, 0, "groups reset-offsets g --topic t --to-earliest");
+    said(&local, 0, "groups reset-offsets g --topic t --to-earliest --create");
     said(&local, 0, "users certificate ann");
     said(&local, 0, "acls allow CN=ann describe --topic t --group g");
     let ann = |line| format!("{line} --command-config .kraft/secure/ann.properties");
-    says(&local, 0, &ann("health"), &["an unknown size", "CLUSTER_AUTHORIZATION_FAILED"]);
+    says(
+        &local,
+        1,
+        &ann("health"),
+        &["not judged", "an unknown size", "CLUSTER_AUTHORIZATION_FAILED"],
+    );
     says(&local, 0, &ann("topics describe t"), &["the sizes on broker 1 are unknown"]);
     says(&local, 1, &ann("topics delete t --dry-run"), &["delete.topic.enable is unknown"]);
     says(&local, 1, &ann("groups delete g --dry-run"), &["GROUP_AUTHORIZATION_FAILED"]);

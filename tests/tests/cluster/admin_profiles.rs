@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
+use std::os::unix::process::CommandExt;
 use std::process::Command;
 
 use kraft_tests::binary::binary;
@@ -31,6 +32,8 @@ impl User {
         bash.arg("-c").arg(format!("kraft() {{ \"$0\" \"$@\"; }}; {line}")).arg(binary());
         bash.env_clear().env("PATH", "/usr/bin:/bin").env("XDG_CONFIG_HOME", self.home.dir.path());
         bash.current_dir(self.home.dir.path()).envs(self.variables.clone());
+        // In the background it asks nothing at the terminal of whoever runs the tests.
+        bash.process_group(0);
         bash
     }
 
@@ -89,7 +92,7 @@ fn no_way_changes_a_read_only_cluster() {
         "consume orders -e --group readers",
         "consume orders -e --share readers",
         "bench produce new --records 1",
-        "groups reset-offsets readers --topic orders --to-latest",
+        "groups reset-offsets readers --topic orders --to-latest --create",
         "schemas register text text.avsc",
         "schemas register text text.avsc --dir none --schema-registry $REGISTRY",
         "kafka-topics --bootstrap-server $BROKER --delete --topic orders",
@@ -141,7 +144,7 @@ fn a_read_only_cluster_allows_dry_runs_and_gets_no_internal_topic() {
     for command in [
         "topics delete orders",
         "topics alter orders --set retention.ms=1",
-        "groups reset-offsets readers --topic orders --to-latest",
+        "groups reset-offsets readers --topic orders --to-latest --create",
         "apply - --delete topics <<< 'topics: [{name: new}]'",
     ] {
         user.check(&format!("kraft {command} --dry-run"), true, "only a dry run is possible");
@@ -186,16 +189,36 @@ fn a_profile_protects_its_cluster_at_any_address() {
 }
 
 #[test]
-fn a_deletion_needs_consent_if_a_variable_and_a_file_lead_to_different_clusters() {
-    let ((cluster, user), (staging, _)) = (production(""), production(""));
+fn a_file_on_the_command_line_beats_a_variable_and_a_cluster_that_is_found() {
+    let ((found, mut user), (staging, _)) = (production(""), production(""));
     user.write("staging", &format!("bootstrap.servers={}", staging.first_broker()));
-    user.write("tunnel", &format!("bootstrap.servers={}", Relay::default().before(&cluster)));
-    user.runs("kraft topics create a b --command-config staging");
-    for command in ["topics delete a", "kafka-topics --delete --topic a"] {
-        user.fails(&format!("kraft {command} --command-config staging"), "is another cluster");
+    user.runs("kraft topics create a b && kraft topics create a b --command-config staging");
+    user.runs("kraft topics delete a --command-config staging");
+    user.variables.retain(|(name, _)| *name != "KRAFT_CLUSTER");
+    let above =
+        format!("ln -s {} .kraft && mkdir deploy && cd deploy", found.cluster_dir().display());
+    user.runs(&format!(
+        "{above} && kraft kafka-topics --delete --topic b --command-config ../staging"
+    ));
+    let topics = |local: &Local| local.json(&["topics", "list"]).as_array().map(Vec::len);
+    eventually("both are gone in staging", || (topics(&staging) == Some(1)).then_some(()));
+    assert_eq!(topics(&found), Some(3));
+    user.write("nobody", "bootstrap.servers=127.0.0.1:1");
+    user.fails("kraft health --command-config nobody --timeout-ms 500", "127.0.0.1:1");
+}
+
+#[test]
+fn a_profile_protects_a_local_cluster_from_the_commands_for_its_nodes() {
+    let (cluster, user) = production("--read-only");
+    let dir = cluster.cluster_dir().display().to_string();
+    for command in ["down --delete", "clock advance 8d", "kill 1 --lose-disk", "add broker"] {
+        user.fails(&format!("kraft {command} --dir {dir}"), "cluster 'prod' is read-only");
     }
-    user.runs("kraft topics delete a --command-config staging --yes");
-    user.runs("kraft topics delete b --command-config tunnel");
+    assert_eq!(
+        user.runs("kraft consume orders --from-beginning -e"),
+        "first
+"
+    );
 }
 
 #[test]

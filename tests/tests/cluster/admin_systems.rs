@@ -47,7 +47,7 @@ fn kinds(findings: &Value) -> Vec<&str> {
 }
 
 #[test]
-fn a_topic_below_the_brokers_minimum_is_a_problem_unless_the_system_caps_it() {
+fn a_topic_below_the_brokers_minimum_is_a_problem() {
     let local = up("--combined 1 --set min.insync.replicas=2");
     says(&local, 0, "topics create audit", &["min.insync.replicas=2 counts as 1"]);
     said(&local, 0, "topics create sound -c min.insync.replicas=1");
@@ -59,8 +59,8 @@ fn a_topic_below_the_brokers_minimum_is_a_problem_unless_the_system_caps_it() {
         says(&local, 0, "apply k.yaml --delete settings --dry-run", &["=2 counts as 1"]);
     }
     let own = health(&local, "");
-    assert_eq!((&own["healthy"], &own["system"]["vendor"]), (&json!(true), &json!("kraft")));
-    assert!(kinds(&own["hints"]).contains(&"too-few-replicas"), "{own}");
+    assert_eq!((&own["healthy"], &own["system"]["vendor"]), (&json!(false), &json!("kraft")));
+    assert!(kinds(&own["problems"]).contains(&"too-few-replicas"), "{own}");
 
     let old = posing(&local, &KAFKA_2_8, None);
     let refuses = "Apache Kafka before 3.7 refuses every write";
@@ -84,7 +84,14 @@ fn redpanda_is_not_taken_for_kafka() {
     assert!(said(&local, 0, "health").starts_with("healthy: "));
     let redpanda = posing(&local, &OTHER, Some(REDPANDAS_ID));
     let hidden = "a replica that lags cannot be seen";
-    let text = said(&local, 0, &format!("health {redpanda}"));
+    says(
+        &local,
+        1,
+        &format!("health {redpanda} --waive unchecked-quorum"),
+        &["not judged", hidden],
+    );
+    let text =
+        said(&local, 0, &format!("health {redpanda} --waive unchecked-quorum,unchecked-replicas"));
     assert!(text.starts_with("healthy as far as Redpanda shows: "), "{text}");
     assert!(text.contains(hidden) && !text.contains("permission"), "{text}");
     for command in ["wait", "topics describe --under-replicated", "partitions list"] {

@@ -98,6 +98,78 @@ fn up_waits_for_the_work_of_an_init_container_that_never_ends() {
 }
 
 #[test]
+fn up_waits_for_the_script_of_a_broker_and_fails_if_that_cannot_work() {
+    let with_topic = |name: &str| {
+        let create = "kafka-topics --bootstrap-server kafka:9092 --create --topic";
+        let mut kafka = broker(json!({ "KAFKA_ADVERTISED_LISTENERS": "PLAINTEXT://kafka:9092" }));
+        kafka["command"] = json!([
+            "bash",
+            "-c",
+            format!("/etc/kafka/docker/run & sleep 2; {create} {name}; wait")
+        ]);
+        project_of(&json!({ "kafka": kafka }))
+    };
+    let local = with_topic("orders");
+    assert_says(outcome(&local, "up --wait"), 0, &["ready after"]);
+    assert!(compose(&local, "exec kafka kraft topics list").contains("orders"));
+    assert_says(outcome(&with_topic("$$(jq -r .name)"), "up --wait"), 1, &["'jq -r .name'"]);
+}
+
+#[test]
+fn up_fails_for_a_topic_of_the_variable_that_the_cluster_refuses() {
+    let variables =
+        json!({ "KAFKA_CREATE_TOPICS": "orders:1:3", "KAFKA_ZOOKEEPER_CONNECT": "zookeeper:2181" });
+    let local = project_of(&json!({
+        "zookeeper": { "image": "zookeeper" },
+        "kafka": { "image": "wurstmeister/kafka", "environment": variables },
+    }));
+    assert_says(
+        outcome(&local, "up --wait"),
+        1,
+        &["orders of KAFKA_CREATE_TOPICS cannot be created"],
+    );
+}
+
+#[test]
+fn a_broker_whose_clients_must_log_in_gets_no_open_port() {
+    let jaas = r#"org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b" user_a="b";"#;
+    let local = project_of(&json!({ "kafka": broker(json!({
+        "KAFKA_LISTENERS": "LOGIN://:9092,CONTROLLER://:9093",
+        "KAFKA_ADVERTISED_LISTENERS": "LOGIN://kafka:9092",
+        "KAFKA_INTER_BROKER_LISTENER_NAME": "LOGIN",
+        "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "LOGIN:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+        "KAFKA_SASL_ENABLED_MECHANISMS": "PLAIN",
+        "KAFKA_SASL_MECHANISM_INTER_BROKER_PROTOCOL": "PLAIN",
+        "KAFKA_LISTENER_NAME_LOGIN_PLAIN_SASL_JAAS_CONFIG": jaas,
+    })) }));
+    assert_says(outcome(&local, "up --wait"), 0, &["ready after"]);
+    local.run(&["topics", "create", "salaries"]);
+    let status = local.json(&["status"]);
+    assert_eq!(status["page"], Value::Null);
+    let extra = status["bootstrap"][0].as_str().expect("an address");
+    Local::empty().failure(&["topics", "delete", "salaries", "-b", extra, "--timeout-ms", "2000"]);
+    local.run(&["topics", "describe", "salaries"]);
+}
+
+#[test]
+fn the_records_of_a_bind_mount_stay_until_the_volumes_are_deleted() {
+    let mut kafka = broker(json!({ "KAFKA_LOG_DIRS": "/var/lib/kafka/data" }));
+    kafka["volumes"] = json!(["./data:/var/lib/kafka/data"]);
+    let local = project_of(&json!({ "kafka": kafka }));
+    compose(&local, "up --wait");
+    local.run(&["topics", "create", "orders"]);
+    for (down, is_kept) in [("down", true), ("down --volumes", false)] {
+        compose(&local, down);
+        compose(&local, "up --wait");
+        assert_eq!(
+            local.output(&["topics", "describe", "orders"]).status.success(),
+            is_kept,
+            "{down}"
+        );
+    }
+}
+
+#[test]
 fn up_names_a_full_disk_and_an_extra_host_without_effect() {
     let mut kafka = broker(json!({ "KAFKA_LOG_MIN_FREE_BYTES": "9000000000000000000" }));
     kafka["extra_hosts"] = json!(["gateway:host-gateway"]);
@@ -126,7 +198,8 @@ fn up_names_the_kafka_that_answers_and_the_variables_that_the_image_ignores() {
         "\nkraft answers as Kafka 4.3 in place of apache/kafka:4.1.0; and as Kafka 4.3, and to older clients as \
          Kafka 3.9 (legacy.clients.enable), in place of confluentinc/cp-kafka:7.6.0\n",
     ];
-    assert_says(outcome(&local, "up --wait"), 0, &parts);
+    assert_says(outcome(&local, "up --wait"), 1, &parts);
+    assert_says(outcome(&local, "up --wait --waive variables"), 0, &["ready after"]);
     assert!(compose(&local, "exec kafka kraft topics list").contains("orders"));
 }
 
@@ -152,7 +225,8 @@ fn logins_that_kraft_lacks_are_closed_and_the_others_serve() {
         "listener MIXED serves without GSSAPI",
         "service 'registry': this registry does not open its port",
     ];
-    assert_says(outcome(&local, "up --wait"), 0, &parts);
+    assert_says(outcome(&local, "up --wait"), 1, &parts);
+    assert_says(outcome(&local, "up --wait --waive registry"), 0, &["ready after"]);
     let probes = "for at in 'kafka 9092' 'kafka 9094' 'kafka 9095' 'registry 8081'; do nc -z $at; echo $?; done";
     assert_eq!(local.run(&["compose", "exec", "kafka", "sh", "-c", probes]), b"0\n1\n0\n1\n");
 
@@ -178,9 +252,9 @@ fn up_does_not_wait_for_a_registry_that_can_reach_no_broker() {
     let parts = [
         "it needs a broker, but no container in its networks is 'kafka'",
         "it needs a broker, but nothing listens at kafka:29092",
-        "but not ready: apart, misled (see the warnings)",
+        "but not known to be ready",
     ];
-    assert_says(outcome(&local, "up -d"), 0, &parts);
+    assert_says(outcome(&local, "up -d"), 1, &parts);
     assert_says(outcome(&local, "up --wait"), 1, &["error: service 'apart' cannot become ready"]);
 }
 
@@ -194,7 +268,11 @@ fn up_does_not_wait_for_a_node_without_a_majority_of_its_controllers() {
         }))
     };
     let local = project_of(&json!({ "a": node(1, "a"), "b": node(2, "b"), "c": node(3, "c") }));
-    assert_says(outcome(&local, "up -d a"), 0, &["needs 2 of its 3 controllers", "not ready: a"]);
+    assert_says(
+        outcome(&local, "up -d a"),
+        1,
+        &["'a' cannot become ready: it needs 2 of its 3 controllers"],
+    );
     assert_says(outcome(&local, "up --wait a b"), 0, &["ready after"]);
 }
 

@@ -5,6 +5,8 @@ use std::fs;
 use kraft_model::ErrorCode;
 use kraft_tests::producer::{Producer, batch};
 use kraft_tests::{Cluster, Layout, eventually, wire};
+use proto_kafka::messages::create_topics_request::CreatableTopic;
+use proto_kafka::messages::{CreateTopicsRequest, TopicName};
 
 const BROKERS: [i32; 2] = [2, 3];
 
@@ -102,4 +104,57 @@ fn keys_that_the_controller_decides_get_a_warning_on_a_broker() {
     let broker = cluster.node(2).address();
     assert_eq!(wire::create_topic(broker, "t", -1, -1, &[]).expect("an answer"), 0);
     wait_for_lines(&cluster, "default.replication.factor=1 in this broker's file has no effect", 1);
+}
+
+fn exit_code(cluster: &Cluster, line: &str) -> (Option<i32>, String) {
+    let mut command = cluster.kraft(&Vec::from_iter(line.split(' ')));
+    let output = command.args(["-b", &cluster.bootstrap()]).output().expect("kraft runs");
+    (
+        output.status.code(),
+        String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned(),
+    )
+}
+
+#[test]
+fn a_retention_in_the_file_of_one_broker_is_not_healthy() {
+    let mut cluster = start_with("log.retention.hours=1");
+    add_line(&cluster, 2, "log.retention.ms=3600000");
+    restart(&mut cluster, 2);
+    eventually("equal times are healthy", || {
+        (exit_code(&cluster, "health").0 == Some(0)).then_some(())
+    });
+    add_line(&cluster, 2, "log.retention.ms=1000");
+    restart(&mut cluster, 2);
+    let (code, said) = exit_code(&cluster, "health");
+    assert!(code == Some(3) && said.contains("1000 on broker 2"), "{said}");
+}
+
+#[test]
+fn the_gate_of_durability_knows_what_only_the_controllers_file_says() {
+    let mut cluster = start_with("");
+    let gate = "durability t --survive-data-loss 1";
+    assert_eq!(exit_code(&cluster, "topics create t -r 2 -c min.insync.replicas=2").0, Some(0));
+    eventually("the gate passes", || (exit_code(&cluster, gate).0 == Some(0)).then_some(()));
+    add_line(&cluster, 1, "unclean.leader.election.enable=true");
+    restart(&mut cluster, 1);
+    let said = eventually("it fails", || {
+        Some(exit_code(&cluster, gate)).filter(|(code, _)| *code == Some(3))
+    })
+    .1;
+    assert!(said.contains("the file of controller 1"), "{said}");
+}
+
+#[test]
+fn a_topic_is_created_although_its_request_does_not_wait() {
+    let cluster = start_with("");
+    let topic = CreatableTopic::default()
+        .with_name(TopicName("t".into()))
+        .with_num_partitions(1)
+        .with_replication_factor(1);
+    let request = CreateTopicsRequest::default().with_topics(vec![topic]).with_timeout_ms(0);
+    let mut connection = wire::Connection::open(cluster.node(2).address()).expect("it listens");
+    connection.call(7, &request).expect("an answer");
+    eventually("the topic exists", || {
+        (exit_code(&cluster, "topics describe t").0 == Some(0)).then_some(())
+    });
 }

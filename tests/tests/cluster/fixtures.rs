@@ -142,7 +142,7 @@ fn offsets_far_from_zero_survive_a_load_and_a_kill() {
     verbatim(&mut connection, end, &batch(&[b"a", b"b", b"c"], Producer::NONE));
     for (last, expected) in [("2", "12000000001b12000000002c12000000003d"), ("0", "12000000003d")] {
         let file = path(&source, last);
-        source.run(&["fixture", "save", &file, "--last", last]);
+        source.run(&["fixture", "save", &file, "--last", last, "--waive", "records"]);
         let target = kafka(&["--fixture", &file]);
         target.kill(Which::Leader("t"));
         write(&target, &["t"], "d");

@@ -138,7 +138,7 @@ fn a_coordinator_that_cannot_load_its_partition_is_reported() {
     let kafka = up("--combined 1 --set offsets.topic.num.partitions=1");
     kafka.create("1", "");
     for group in ["first", "second", "third"] {
-        kafka.run(&format!("groups reset-offsets {group} --topic t --to-earliest"));
+        kafka.run(&format!("groups reset-offsets {group} --topic t --to-earliest --create"));
     }
     kafka.while_down(1, || kafka.flip(1, "__consumer_offsets-0", 1, IN_RECORDS));
     let found = problem(&kafka, "coordinator-stuck", "kraft_partitions_unloadable");

@@ -38,12 +38,11 @@ fn the_topic_keys_of_kafka_3_keep_their_effect_in_a_cluster_that_starts_without_
     let (_, refusal) = local.failure(&["topics", "create", "old", "--config", OLD]);
     assert!(refusal.contains(KEY), "{refusal}");
 
-    // An existing cluster has this key until it stops.
     local.run(&["down"]);
     local.run(&["up", "--detach", "--set", KEY]);
     local.run(&["topics", "create", "old", "--config", OLD, "--config", "segment.bytes=1000"]);
     local.run(&["down"]);
-    local.run(&["up", "--detach"]);
+    local.run(&["up", "--detach", "--set", "legacy.clients.enable=false"]);
 
     let produce_from_1970 = || {
         let mut connection = wire::Connection::open(local.first_broker()).ok()?;

@@ -52,11 +52,13 @@ fn json_copies_every_byte() {
 }
 
 #[test]
-fn blank_lines_of_json_are_skipped_and_an_unknown_field_is_named_once() {
-    let input =
-        "\u{feff}{\"Key\":\"a\",\"value\":\"x\"}\r\n \t\r\n{\"Key\":{},\"value\":\"y\"}\n\n";
+fn blank_lines_of_json_are_skipped_and_a_field_that_would_be_lost_is_refused() {
+    let input = "\u{feff}{\"value\":\"x\"}\r\n \t\r\n{\"value\":\"y\"}\n\n{\"Key\":\"a\",\"value\":\"z\"}\n";
     let (succeeded, said) = produce(shared(), "blanks", &["--json"], input.as_bytes());
-    assert!(succeeded && said.matches("the field \"Key\" is ignored").count() == 1, "{said}");
+    assert!(!succeeded && said.contains("the field \"Key\" would be lost"), "{said}");
+    let (succeeded, said) =
+        produce(shared(), "columns", &["--csv"], b"key,value,currency\nk,1,EUR\n");
+    assert!(!succeeded && said.contains("the column \"currency\" would be lost"), "{said}");
     assert_eq!(consume(shared(), "blanks", &[]), b"x\ny\n");
 }
 
@@ -74,4 +76,14 @@ fn a_line_may_end_with_crlf() {
     assert!(produce(shared(), "crlf", &["-K", ":", "-Z"], b"a:1\r\nb:\r\nc:2\r3\r\r\nd:4").0);
     let read = consume(shared(), "crlf", &["--format", "%k=%v;", "--null", "NULL"]);
     assert_eq!(read, b"a=1;b=NULL;c=2\r3\r;d=4;");
+}
+
+#[test]
+fn a_group_that_retention_has_overtaken_reads_all_that_is_left() {
+    let local = shared();
+    assert!(produce(local, "overtaken", &[], b"1\n2\n3\n4\n").0);
+    let as_group = ["consume", "overtaken", "--group", "overtaken", "--exit-at-end"];
+    assert_eq!(local.run(&[&as_group[..], &["--from-beginning", "-n", "1"]].concat()), b"1\n");
+    local.run(&["topics", "trim", "overtaken", "--before", "2"]);
+    assert_eq!(local.run(&as_group), b"3\n4\n");
 }

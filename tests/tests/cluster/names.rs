@@ -62,3 +62,11 @@ fn no_command_prints_the_control_characters_of_a_name() {
         "{log:?}"
     );
 }
+
+#[test]
+fn a_suggested_command_has_a_name_as_one_word() {
+    let local = Local::up(&["--combined", "1", "--topic", "t:2"]);
+    let (_, said) = local.failure(&["consume", "t", "--group", "night shift; eu", "--offset", "3"]);
+    assert!(said.contains("kraft groups reset-offsets 'night shift; eu'"), "{said}");
+    assert!(printed(&local, "consume t --group NAME --offset 3").contains("forged"));
+}

@@ -287,7 +287,26 @@ fn a_listener_that_only_encrypts_needs_no_secret_of_nodes() {
     let keys = "ssl.client.auth=none\nsuper.users=User:ANONYMOUS\n";
     (1..STRANGER).for_each(|id| scene.configure(id, keys));
     scene.replicate();
-    assert!(scene.cluster.nodes().all(|node| !node.log().contains("not encrypted")));
+    // It takes no link without its TLS, although it would ask such a node for nothing.
+    let clients = scene.cluster.node(2).address();
+    assert!(scene.refusal(None, clients).contains("has SSL, also for nodes"));
+}
+
+#[test]
+fn brokers_that_do_not_trust_each_other_replicate_nothing_over_ssl() {
+    let mut scene = Scene::format("SSL", None);
+    let dir = scene.cluster.dir.path().display().to_string();
+    let keys = "ssl.client.auth=none\nsuper.users=User:ANONYMOUS\n";
+    (1..STRANGER).for_each(|id| scene.configure(id, keys));
+    let other = Authority::new("other").expect("random numbers").certificate;
+    fs::write(format!("{dir}/other.pem"), other).expect("it is writable");
+    let truststore = format!("listener.name.plaintext.ssl.truststore.location={dir}/other.pem\n");
+    (2..STRANGER).for_each(|id| scene.configure(id, &truststore));
+    (1..STRANGER).for_each(|id| scene.cluster.node_mut(id).start());
+    scene
+        .administer(2, "topics create cards --replication-factor 2 --config min.insync.replicas=2");
+    let produce = format!("produce cards --timeout-ms 3000 -b {}", scene.cluster.node(2).address());
+    assert!(!scene.run(Some("admin"), &produce).status.success(), "both brokers have the record");
 }
 
 #[test]

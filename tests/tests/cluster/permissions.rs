@@ -59,7 +59,7 @@ fn the_audit_log_names_users_changes_and_the_deciding_rules() {
     local.run(&["acls", "remove", "--user", "CN=ann"]);
     let log = eventually("the audit log has the last change", || {
         let log = std::fs::read_to_string(home.path().join("audit-1.log")).ok()?;
-        log.contains("delete ACLs: ANY ANY to User:CN=ann").then_some(log)
+        log.contains("delete ACLs: DENY ALL to User:CN=ann").then_some(log)
     });
     let acl = "DENY ALL to User:CN=ann from * on PREFIXED TOPIC or";
     for (event, user, part) in [

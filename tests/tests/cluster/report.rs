@@ -114,12 +114,9 @@ fn a_cluster_records_only_while_it_is_watched_and_shows_no_records() {
 }
 
 #[test]
-fn a_run_without_a_client_says_so_and_fails_on_request() {
+fn a_run_without_a_client_or_a_fault_has_tested_nothing() {
     let (code, printed) = run(&["--combined", "1", "--chaos", "--strict"], "true");
-    assert!(
-        code == Some(0) && printed.contains("warning: no client has produced or fetched"),
-        "{printed}"
-    );
+    assert!(code == Some(1) && printed.contains("--waive clients,faults"), "{printed}");
     assert!(
         printed.contains("not exercised: writes, reads, commits, groups, transactions, crashes"),
         "{printed}"
@@ -132,7 +129,7 @@ fn a_run_without_a_client_says_so_and_fails_on_request() {
         assert!(
             fs::read_to_string(&junit)
                 .expect("it is written")
-                .contains(&format!("failures=\"{code}\""))
+                .contains(&format!("errors=\"{code}\""))
         );
     }
 }

@@ -124,7 +124,7 @@ fn records_of_another_registry_count_at_once() {
 }
 
 #[test]
-fn a_variable_that_is_set_stays() {
+fn a_test_inherits_no_other_registry() {
     let printed = |given: Option<&str>| {
         let local = Local::empty();
         let echo = "echo $SCHEMA_REGISTRY_URL,$SPRING_KAFKA_PROPERTIES_SCHEMA_REGISTRY_URL";
@@ -132,8 +132,9 @@ fn a_variable_that_is_set_stays() {
         command.envs(given.map(|it| ("SCHEMA_REGISTRY_URL", it)));
         String::from_utf8(command.output().expect("kraft runs").stdout).expect("text")
     };
-    assert_eq!(printed(Some("mock://own")), "mock://own,\n");
-    assert_eq!(printed(None).matches("http://127.0.0.1:").count(), 2);
+    for given in [Some("mock://shared"), None] {
+        assert_eq!(printed(given).matches("http://127.0.0.1:").count(), 2);
+    }
 }
 
 #[test]
@@ -264,7 +265,10 @@ fn masked_fields_still_join_and_nothing_else_changes() {
             .1
             .contains("cannot mask 'emial'")
     );
-    assert!(source.local.json(&save[..7])["warnings"].to_string().contains("--mask @user"));
+    source.local.run(&save[..7]);
+    assert!(!String::from_utf8_lossy(&fs::read(&tar).expect("it is saved")).contains(email));
+    let kept = source.local.json(&[&save[..7], &["--keep-copies"]].concat());
+    assert!(kept["warnings"].to_string().contains("still readable"), "{kept}");
     let said = String::from_utf8(source.local.output(&save).stderr).expect("text");
     assert!(said.ends_with("text that is not masked in topic 'customers': city\n"), "{said}");
     assert!(!String::from_utf8_lossy(&fs::read(&tar).expect("it is saved")).contains(email));

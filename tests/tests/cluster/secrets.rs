@@ -188,3 +188,10 @@ fn an_error_in_the_configuration_does_not_show_a_secret() {
     }
     assert_eq!(evidence.sources_of(MARK), [""; 0]);
 }
+
+#[test]
+fn rpk_does_not_repeat_an_option_that_it_refuses() {
+    let words =
+        ["rpk", "topic", "list", "-X", "brokers=127.0.0.1:1", "-X", &format!("pass:{MARK}")];
+    assert!(!Local::empty().failure(&words).1.contains(MARK));
+}

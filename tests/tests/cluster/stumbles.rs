@@ -211,16 +211,34 @@ fn clients_in_containers_get_addresses_that_they_can_reach() {
 }
 
 #[test]
-fn a_running_cluster_says_that_it_takes_no_new_settings() {
-    let setting = ["--set", "log.flush=before-ack"];
-    let local = Local::up(&[&["--combined", "1"][..], &setting].concat());
-    let again = |setting: &[&str]| {
-        let output = local.output(&[&["up", "--detach"], setting].concat());
-        assert!(output.status.success());
-        text(&output.stderr)
-    };
-    assert_eq!(again(&setting), "");
-    assert!(again(&["--set", "log.flush=page-cache"]).contains("keep the settings"));
+fn a_running_cluster_takes_no_new_settings_and_a_stopped_one_keeps_them() {
+    let local = Local::up(&["--combined", "1", "--topic", "t", "--set", "log.flush=before-ack"]);
+    local.run(&["up", "--detach", "--set", "log.flush=before-ack"]);
+    let for_ever = ["up", "--detach", "--set", "log.retention.ms=-1"];
+    assert!(local.failure(&for_ever).1.contains("run 'kraft down' first"));
+    local.feed(
+        &["produce", "t"],
+        b"kept
+",
+    );
+    for up in [&for_ever[..], &for_ever[..2]] {
+        local.run(&["down"]);
+        local.run(up);
+    }
+    local.run(&["clock", "advance", "8d"]);
+    assert_eq!(
+        local.run(&["consume", "t", "--from-beginning", "--exit-at-end"]),
+        b"kept
+"
+    );
+}
+
+#[test]
+fn a_cluster_in_the_background_claims_the_port_of_a_node_that_is_down() {
+    let local = Local::plaintext(&["--combined", "1"], "a tunnel would hide the port");
+    let address = local.first_broker();
+    local.run(&["kill", "1", "--stay-down"]);
+    kraft_tests::eventually("the port is claimed", || std::net::UdpSocket::bind(address).err());
 }
 
 #[test]

@@ -176,5 +176,5 @@ fn placeholders_do_not_occupy_a_directory() {
     let said = succeed(
         local.command(&UP).envs([("https_proxy", "http://127.0.0.1:1"), ("no_proxy", "a")]),
     );
-    assert!(said.contains("'no_proxy=a,127.0.0.1,localhost' prevents that"), "{said}");
+    assert!(said.contains("'export no_proxy=a,127.0.0.1,localhost' prevents that"), "{said}");
 }

@@ -12,7 +12,7 @@ const PAGE: &str = "docs/configuration.md";
 /// The tables of node keys, each with the beginnings of its keys. The longest match counts.
 #[rustfmt::skip]
 const SUBJECTS: &[(&str, &[&str])] = &[
-    ("identity", &["process.", "node.", "broker.id", "broker.rack"]),
+    ("identity", &["process.", "node.", "broker.id", "broker.rack", "config.providers"]),
     ("listeners", &["listener", "advertised.", "inter.broker.", "security.", "controller.listener.", "allow.plaintext"]),
     ("requests", &["socket.", "connections.", "fetch.", "max.connection", "num.io.", "message.", "coordinator.", "legacy."]),
     ("storage", &["log.", "metadata.log.dir", "open.files"]),

@@ -44,6 +44,7 @@ const USERS: &[(&str, &[&str])] = &[
             "kraft-local",
             "kraft-transfer",
             "kraft-crash",
+            "kraft-docker",
             "kraft-durability",
             "kraft-page",
             "kraft-tools",

@@ -9,6 +9,7 @@ mod documents;
 mod keys;
 mod layers;
 mod local;
+mod messages;
 mod plain;
 mod rules;
 mod shard;

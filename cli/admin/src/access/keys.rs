@@ -1,7 +1,7 @@
 //! The keys of clients: how those of several sources are merged, and which of them have no effect.
 
 use kraft_model::metadata::config::nearest;
-use kraft_output::{Failure, notice};
+use kraft_output::{Failure, warn};
 
 /// Of equal keys the last counts.
 pub type Properties = Vec<(String, String)>;
@@ -121,17 +121,28 @@ pub fn warn_of_ignored(properties: &[(String, String)]) {
     );
     names.dedup();
     if !names.is_empty() {
-        notice(&format!("warning: these properties have no effect in kraft: {}", names.join(", ")));
+        // Still true: the connection is at least as strict as these keys ask.
+        warn(format!("these properties have no effect in kraft: {}", names.join(", ")));
     }
     let protocol = value_of(properties, PROTOCOL_KEY).unwrap_or_default().to_lowercase();
     for layer in ["sasl", "ssl"].into_iter().filter(|layer| !protocol.contains(layer)) {
         if properties.iter().any(|(key, value)| key.starts_with(layer) && !value.is_empty()) {
-            notice(&format!(
-                "warning: {layer}.* has no effect without {} in {PROTOCOL_KEY}",
+            // Still true: a listener that needs these keys refuses the connection.
+            warn(format!(
+                "{layer}.* has no effect without {} in {PROTOCOL_KEY}",
                 layer.to_uppercase()
             ));
         }
     }
+}
+
+/// Whether a command may use the key's value.
+pub(super) fn has_effect(key: &str) -> bool {
+    let key = key.strip_prefix("schema.registry.").unwrap_or(key);
+    key == "url"
+        || key.starts_with("sasl.")
+        || key.starts_with("ssl.")
+        || OBEYED.split(' ').any(|known| known == key)
 }
 
 fn is_understood(full_key: &str, value: &str) -> bool {

@@ -68,7 +68,7 @@ impl Change {
     }
 
     /// Returns the topic that it creates, alters or deletes.
-    pub(super) fn topic(&self) -> Option<&str> {
+    pub fn topic(&self) -> Option<&str> {
         match self {
             Change::CreateTopic(NewTopic { name: topic, .. })
             | Change::Settings { topic, .. }

@@ -50,6 +50,8 @@ pub(super) struct Topic {
     pub replication_factor: Option<i16>,
     /// Some partitions in a cluster have only so many replicas, or have so many before or after a running move.
     pub fewer_replicas: Option<i16>,
+    /// Why the factor of a topic in a cluster may be wrong.
+    pub doubt_of_factor: Option<String>,
     pub config: Option<BTreeMap<String, Placed<String>>>,
     /// The file has the topic, but says that it is to be left alone.
     pub is_unmanaged: bool,

@@ -8,7 +8,7 @@ use kraft_model::access::{ANY, Acl, PatternType, Permission, ResourceType};
 use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::config::MIN_INSYNC_REPLICAS;
 use kraft_model::quota::{Entity, EntityType};
-use kraft_output::{Failure, counted, notice, visible};
+use kraft_output::{Failure, counted, visible, warn};
 
 use super::change::{Change, Step};
 use super::declaration::{Declaration, Place, Topic};
@@ -66,7 +66,8 @@ impl Doubts {
 
     pub fn print(&self) {
         for doubt in self.warnings.union(&self.suspicions) {
-            notice(&visible(&format!("warning: {doubt}")));
+            // Still true: the plan has each change. A suspicion stops a deletion, and is a gap of --check.
+            warn(doubt);
         }
     }
 
@@ -78,6 +79,22 @@ impl Doubts {
         step.change.is_deletion()
             || self.locks_out
                 && matches!(&step.change, Change::AddAcl(acl) if denies_on_cluster(acl))
+    }
+
+    /// Fails if the steps delete what the files neither list nor say that they own.
+    pub fn demand_boundary(wanted: &Declaration, steps: &[&Step]) -> Result<(), Failure> {
+        let is_unnamed = |step: &&&Step| {
+            step.change.is_deletion() && !matches!(step.change, Change::Settings { .. })
+        };
+        match steps.iter().filter(is_unnamed).count() {
+            count @ 1.. if wanted.owns.is_none() => Err(Failure::new(format!(
+                "cannot make {}, so nothing is changed",
+                counted(count, "deletion")
+            ))
+            .because("there is no terminal to ask at, and the file does not say what it owns")
+            .next("add 'owns:' to the file, or pass --yes")),
+            _ => Ok(()),
+        }
     }
 
     /// Fails if there is a suspicion, and any of the steps takes something away.
@@ -107,7 +124,7 @@ impl Doubts {
         for (name, topic @ Topic { place, .. }) in wanted.topics.iter().flatten() {
             if topic.is_unmanaged {
                 self.warnings.insert(format!(
-                    "{place}: topic '{name}' is left as it is, because it is paused or not managed"
+                    "{place}: topic '{name}' is left as it is, because it is paused, not managed, or has no spec"
                 ));
             } else if changed.contains(name.as_str()) {
                 self.warnings.extend(min_isr_warning(

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use kraft_client::{Client, ResourceKind};
 use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, TOPIC_KEYS, checked, nearest, topic_key};
-use kraft_output::{Context, Failure, counted, notice, visible};
+use kraft_output::{Context, Failure, command, counted, notice, warn};
 
 use super::declaration::{Declaration, Topic};
 use super::difference::Difference;
@@ -36,14 +36,17 @@ pub async fn apply_to_local(
         if let Some(factor) =
             topic.replication_factor.take().filter(|factor| *factor as usize != replicas)
         {
-            notice(&format!(
-                "warning: topic '{name}' keeps its replication factor of {replicas}; 'kraft topics alter {name} --replication-factor {factor}' changes it"
+            // Still true: a test cluster gets production's file as far as it fits, and keeps its records.
+            warn(format!(
+                "topic '{name}' keeps its replication factor of {replicas}; {:#} changes it",
+                command!("kraft topics alter {} --replication-factor {}", name, factor)
             ));
         }
     }
     if !left_out.is_empty() {
-        notice(&format!(
-            "warning: --apply leaves out settings that kraft does not accept: {}",
+        // Still true: these are keys of other vendors, which mean nothing here.
+        warn(format!(
+            "--apply leaves out settings that kraft does not accept: {}",
             Vec::from_iter(left_out).join(", ")
         ));
     }
@@ -57,9 +60,8 @@ pub async fn apply_to_local(
     }
     if let Some(acls) = &mut wanted.acls {
         for acl in acls.keys().filter(|acl| !has_valid_host(acl)) {
-            notice(&visible(&format!(
-                "warning: --apply leaves out the ACL {acl}, because kraft needs an IP address"
-            )));
+            // Still true: in Kafka such an ACL matches no client either.
+            warn(format!("--apply leaves out the ACL {acl}, because kraft needs an IP address"));
         }
         acls.retain(|acl, _| has_valid_host(acl));
     }

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use futures_util::future::join_all;
 use kraft_client::{Client, ClientError};
 use kraft_model::collect::CollectByInsert;
-use kraft_output::{Failure, counted, notice, visible};
+use kraft_output::{Failure, counted, visible, warn};
 
 use super::change::{Change, OVERLAPPING, Step};
 use super::check::{advice_for, check};
@@ -20,8 +20,6 @@ use crate::system::System;
 
 /// ACLs go together, because the first ones may take from the client its right to add the others.
 const ACLS_PER_REQUEST: usize = 5_000;
-/// Apache Kafka's controller searches all ACLs for each one that is removed.
-const REMOVALS_PER_REQUEST: usize = 500;
 /// A broker learns of a change a moment after the controller.
 const METADATA_LAG: Duration = Duration::from_secs(2);
 const FIRST_POLL: Duration = Duration::from_millis(25);
@@ -122,7 +120,7 @@ impl<'a> Run<'a> {
             let at_once = match turn[0].0.change {
                 Change::Replicas(_) => 1,
                 Change::AddAcl(_) => ACLS_PER_REQUEST,
-                Change::RemoveAcl(_) => REMOVALS_PER_REQUEST,
+                Change::RemoveAcl(_) => acls::REMOVALS_PER_REQUEST,
                 _ => OVERLAPPING,
             };
             for some in turn.chunks(at_once) {
@@ -213,9 +211,8 @@ impl<'a> Run<'a> {
         let is_made = |left: &Step| made.contains(&left.text);
         // The changes may have taken the permission to look.
         if let Ok(Some(text)) = self.missing_after(METADATA_LAG, &is_made).await {
-            notice(&visible(&format!(
-                "warning: the cluster has accepted this, but does not show it yet: {text}"
-            )));
+            // Still true: the controller has stored the change, and nothing is deleted after this.
+            warn(format!("the cluster has accepted this, but does not show it yet: {text}"));
         }
     }
 

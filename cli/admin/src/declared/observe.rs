@@ -8,18 +8,21 @@ use kraft_model::access::{Acl, AclFilter, Operation};
 use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::config::MIN_INSYNC_REPLICAS;
 use kraft_model::quota::{Entity, Name, QuotaKind, Rate};
-use kraft_output::{Context, Failure, counted};
+use kraft_output::{Context, Failure, Gap, counted};
 
-use super::boundary::{Boundary, Names, OwnedAcls, OwnedQuotas};
+use super::boundary::{Boundary, Names};
 use super::change::{Change, Step};
 use super::declaration::{Declaration, Part, Place, Placed, Topic, is_internal, is_throttle};
 use super::lockout::{Caller, Identity};
 use crate::requests::{acls, configs, quotas};
 use crate::system::{System, Vendor};
+use crate::units::in_unit_of_topics;
 
 const TOPICS_PER_REQUEST: usize = 5_000;
 /// This source marks a setting of the topic itself.
 const OWN_SETTING: &str = "dynamic-topic";
+/// The name of a gap.
+const FACTOR: &str = "replication-factor";
 const RETENTION: &str = "retention.ms";
 /// A topic's key has the value of the first of its keys that a broker has.
 const INHERITED: [(&str, &str); 4] = [
@@ -88,10 +91,14 @@ impl Observed {
             declared.get(name).is_some_and(|topic| topic.config.is_some() && !topic.is_unmanaged)
         };
         let mut gaps = Vec::new();
-        let present = topics(client, &has_config, &mut gaps, &mut self.warnings).await?;
+        let present = topics(client, &has_config, &mut gaps).await?;
+        let has_factor =
+            |name: &String| declared.get(name).is_some_and(|it| it.replication_factor.is_some());
+        let compared = present.iter().filter(|(name, _)| has_factor(name));
+        self.warnings.extend(compared.filter_map(|(_, topic)| topic.doubt_of_factor.clone()));
         if present.iter().any(|(name, topic)| has_config(name) && topic.config.is_none()) {
             return Err(Failure::new(failed)
-                .because(&gaps[0])
+                .because(&gaps[0].what)
                 .next("that needs the permission DescribeConfigs"));
         }
         let sample = present.keys().find(|name| has_config(name));
@@ -104,7 +111,9 @@ impl Observed {
         if is_of_use && !self.defaults.contains_key(RETENTION) {
             let of_broker = configs::of_any_broker(client).await;
             for (key, name) in INHERITED {
-                if let Some(value) = of_broker.get(name).and_then(|value| for_topic(name, value)) {
+                if let Some(value) =
+                    of_broker.get(name).and_then(|value| in_unit_of_topics(name, value))
+                {
                     self.defaults.entry(key.to_owned()).or_insert(value);
                 }
             }
@@ -118,6 +127,21 @@ impl Observed {
         }
         self.declaration.topics = Some(present);
         Ok(())
+    }
+
+    /// Why a comparison with these files may miss a difference.
+    pub fn gaps(&self, wanted: &Declaration) -> Vec<Gap> {
+        let hidden = self.blind_spot().map(|what| {
+            Gap::new("hidden-topics", what)
+                .next("that needs the permission Describe on each topic of the file")
+        });
+        let factors = self.warnings.iter().map(|doubt| Gap::new(FACTOR, doubt));
+        let files = wanted.suspicions.iter().map(|doubt| Gap::new("files", doubt));
+        hidden.into_iter().chain(factors).chain(files).collect()
+    }
+
+    pub fn is_hidden(&self, topic: &str) -> bool {
+        self.hidden.binary_search_by(|name| name.as_str().cmp(topic)).is_ok()
     }
 
     /// Says that a comparison cannot be complete, if that is so.
@@ -167,8 +191,7 @@ impl Surroundings {
 
 pub struct Exported {
     pub declaration: Declaration,
-    /// What it lacks, each with the reason.
-    pub gaps: Vec<String>,
+    pub gaps: Vec<Gap>,
 }
 
 /// All that the client may see of these parts. `expression` is a regular one that chooses topics.
@@ -186,34 +209,32 @@ pub async fn export(
     if parts.contains(&Part::Topics) {
         let is_exported =
             |name: &str| (expression.is_none() || chosen.contains(name)) && !is_internal(name);
-        let mut warnings = Vec::new();
-        let mut found = topics(client, &is_exported, &mut gaps, &mut warnings).await?;
-        gaps.extend(warnings);
+        let mut found = topics(client, &is_exported, &mut gaps).await?;
         found.retain(|name, _| is_exported(name));
         for config in found.values_mut().filter_map(|topic| topic.config.as_mut()) {
             config.retain(|key, setting| !is_throttle(key) || setting.value.trim() == "*");
         }
         for (name, topic) in &found {
-            gaps.extend(topic.fewer_replicas.map(|count| format!(
+            let uneven = topic.fewer_replicas.map(|count| format!(
                 "some partitions of topic '{name}' have a replication factor of only {count}, or are being reassigned from or to that"
-            )));
+            ));
+            gaps.extend(
+                topic.doubt_of_factor.iter().chain(&uneven).map(|doubt| Gap::new(FACTOR, doubt)),
+            );
         }
         declaration.topics = Some(found);
     }
     if parts.contains(&Part::Acls) {
         let by_name = System::of(client).await?.vendor == Vendor::ConfluentCloud;
         declaration.acls =
-            unless_refused(acls(client, by_name).await, "ACLs", &mut gaps)?.flatten();
+            unless_refused(acls(client, by_name).await, ("acls", "ACLs"), &mut gaps)?.flatten();
     }
     if parts.contains(&Part::Quotas) {
-        declaration.quotas = unless_refused(quotas(client, &mut gaps).await, "quotas", &mut gaps)?;
+        declaration.quotas =
+            unless_refused(quotas(client, &mut gaps).await, ("quotas", "quotas"), &mut gaps)?;
     }
     if expression.is_some() && declaration.topics.is_some() {
-        declaration.owns = Some(Boundary {
-            topics: Some(chosen),
-            acls: declaration.acls.as_ref().map(|_| vec![OwnedAcls::default()]),
-            quotas: declaration.quotas.as_ref().map(|_| vec![OwnedQuotas::default()]),
-        });
+        declaration.owns = Some(Boundary { topics: Some(chosen), ..Boundary::default() });
     }
     Ok(Exported { declaration, gaps })
 }
@@ -221,15 +242,18 @@ pub async fn export(
 /// A refusal is a gap. An error that may pass is a failure, because another attempt would print more.
 fn unless_refused<T>(
     result: Result<T, ClientError>,
-    what: &str,
-    gaps: &mut Vec<String>,
+    (name, what): (&'static str, &str),
+    gaps: &mut Vec<Gap>,
 ) -> Result<Option<T>, Failure> {
     match result {
         Err(error)
             if !error.is_retriable()
                 && (error.code().is_some() || matches!(error, ClientError::Version { .. })) =>
         {
-            gaps.push(format!("the {what} are missing: {error}"));
+            gaps.push(
+                Gap::new(name, format!("the {what} are missing: {error}"))
+                    .next("choose the other parts with --only"),
+            );
             Ok(None)
         }
         result => result.map(Some).doing(|| format!("cannot list the {what}")),
@@ -240,8 +264,7 @@ fn unless_refused<T>(
 async fn topics(
     client: &Client,
     needs_config: &dyn Fn(&str) -> bool,
-    gaps: &mut Vec<String>,
-    warnings: &mut Vec<String>,
+    gaps: &mut Vec<Gap>,
 ) -> Result<BTreeMap<String, Topic>, Failure> {
     let failed = || "cannot list the topics".to_owned();
     // The first connection may take the whole timeout.
@@ -268,15 +291,17 @@ async fn topics(
                 None => factors.extend([without(&[])]),
             }
         }
-        if let Err(error) = &moves
-            && factors.len() > 1
-        {
+        // A replica that is being added is not in sync.
+        let may_move =
+            factors.len() > 1 || found.partitions.iter().any(|it| it.isr.len() < it.replicas.len());
+        let doubt_of_factor = moves.as_ref().err().filter(|_| may_move).map(|error| {
+            format!("the replication factor of topic '{name}' may be wrong, because running reassignments cannot be listed: {error}")
+        });
+        if doubt_of_factor.is_some() {
             factors = factors.into_iter().take(1).collect_by_insert();
-            warnings.push(format!(
-                "using the lowest replication factor of topic '{name}', because running reassignments cannot be listed: {error}"
-            ));
         }
         let mut topic = Topic {
+            doubt_of_factor,
             partitions: Some(found.partitions.len() as i32),
             replication_factor: factors.pop_last(),
             fewer_replicas: factors.pop_first(),
@@ -284,9 +309,10 @@ async fn topics(
         };
         match configs.remove(name) {
             None => {}
-            Some(Err(error)) => {
-                gaps.push(format!("the settings of topic '{name}' are missing: {error}"))
-            }
+            Some(Err(error)) => gaps.push(Gap::new(
+                "settings",
+                format!("the settings of topic '{name}' are missing: {error}"),
+            )),
             Some(Ok(entries)) => {
                 let config = topic.config.insert(BTreeMap::new());
                 for entry in entries {
@@ -294,9 +320,12 @@ async fn topics(
                         Some(value) => {
                             _ = config.insert(entry.name, Placed { value, place: Place::default() })
                         }
-                        None => gaps.push(format!(
-                            "{} of topic '{name}' is missing: the broker hides it",
-                            entry.name
+                        None => gaps.push(Gap::new(
+                            "settings",
+                            format!(
+                                "{} of topic '{name}' is missing: the broker hides it",
+                                entry.name
+                            ),
                         )),
                     }
                 }
@@ -307,19 +336,9 @@ async fn topics(
     Ok(topics)
 }
 
-/// Returns the value of a broker's key in the unit of the topics' key.
-fn for_topic(key: &str, value: &str) -> Option<String> {
-    let unit: i64 = match key.rsplit('.').next() {
-        Some("hours") => 3_600_000,
-        Some("minutes") => 60_000,
-        _ => return Some(value.to_owned()),
-    };
-    Some(value.trim().parse::<i64>().ok()?.checked_mul(unit)?.max(-1).to_string())
-}
-
 /// Returns the settings that this topic has, or would have, from the brokers.
 async fn defaults(client: &Client, topic: &str) -> BTreeMap<String, String> {
-    let inherited = |Synonym { name, value, .. }: Synonym| for_topic(&name, &value?);
+    let inherited = |Synonym { name, value, .. }: Synonym| in_unit_of_topics(&name, &value?);
     let keys = client.describe_configs_with_synonyms(ResourceKind::Topic, topic).await;
     let defaults = keys.unwrap_or_default().into_iter().filter_map(|(entry, synonyms)| {
         let value = match entry.source {
@@ -359,7 +378,7 @@ fn is_of_numbered_account(acl: &Acl) -> bool {
 
 async fn quotas(
     client: &Client,
-    gaps: &mut Vec<String>,
+    gaps: &mut Vec<Gap>,
 ) -> Result<BTreeMap<(Entity, QuotaKind), Placed<Rate>>, ClientError> {
     let mut found = BTreeMap::new();
     for (entity, rates) in client.quotas().await?.iter() {
@@ -368,8 +387,11 @@ async fn quotas(
             .filter_map(|(_, name)| name.text())
             .any(|text| quotas::name(text) == Name::Default)
         {
-            gaps.push(format!(
-                "the quotas of {entity} are missing: in a file, that name means the default"
+            gaps.push(Gap::new(
+                "quotas",
+                format!(
+                    "the quotas of {entity} are missing: in a file, that name means the default"
+                ),
             ));
             continue;
         }

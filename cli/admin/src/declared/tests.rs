@@ -277,14 +277,13 @@ spec: {partitions: 9}
         [
             "create topic Orders_EU, partitions 6, replication_factor 3, cleanup.policy compact,delete, \
              retention.ms 7d, segment.bytes 1MiB",
-            "create topic plain",
         ]
     );
     assert_eq!(suspicions(file, "topics: []"), [""; 0]);
     for (wrong, right, why) in [
         ("replicationFactor", "replicas", "line 15: the spec of a KafkaTopic has no key"),
         ("platform.confluent.io/v1\n", "kafka.strimzi.io/v1\n", "only Strimzi's can be read"),
-        ("name: Orders_EU}}", "name: plain}}", "is declared already, in k.yaml, line 9"),
+        ("name: Orders_EU}, spec: {}}", "name: plain}}", "is declared already, in k.yaml, line 9"),
     ] {
         let mistake = Declaration::of_text(&file.replace(right, wrong)).expect_err(wrong);
         assert!(mistake.to_string().contains(why), "{mistake}");

@@ -6,7 +6,6 @@ use kraft_model::access::{ANY, Acl, PatternType, ResourceType};
 use kraft_model::quota::{Entity, QuotaKind, Rate};
 use serde_json::{Value, json};
 
-use super::boundary::{ALL, Names};
 use super::declaration::{Declaration, Place, Placed, Topic, key_of};
 use crate::requests::quotas::DEFAULT;
 
@@ -22,32 +21,26 @@ impl Declaration {
         [topics, acls, quotas].into_iter().flatten()
     }
 
-    /// An export owns all ACLs and quotas or none, so only these forms are written.
-    fn owns(&self) -> Option<Value> {
-        let owns = self.owns.as_ref()?;
-        let all = |is_owned: bool| if is_owned { json!(ALL) } else { Value::Null };
-        Some(Value::from_iter(item([
-            ("topics", json!(owns.topics.as_ref().map(Names::written))),
-            ("acls", all(owns.acls.is_some())),
-            ("quotas", all(owns.quotas.is_some())),
-        ])))
+    /// An export that is limited to some topics owns only these.
+    fn owned_topics(&self) -> Option<Value> {
+        Some(json!(self.owns.as_ref()?.topics.as_ref()?.written()))
     }
 
     pub fn to_json(&self) -> Value {
         let list = |items: Vec<Item>| Value::from_iter(items.into_iter().map(Value::from_iter));
         let parts = self.parts().map(|(part, items)| (part, list(items)));
-        parts.chain(self.owns().map(|owns| ("owns", owns))).collect()
+        parts
+            .chain(self.owned_topics().map(|topics| ("owns", json!({ "topics": topics }))))
+            .collect()
     }
 
     pub fn to_yaml(&self) -> String {
         let mut text = String::new();
-        if let Some(owns) = self.owns() {
-            text += "# --delete deletes only what is named here.\nowns:\n";
-            for part in
-                ["topics", "acls", "quotas"].into_iter().filter(|part| !owns[part].is_null())
-            {
-                text += &format!("  {part}:{}\n", behind_key(&owns[part]));
-            }
+        if let Some(topics) = self.owned_topics() {
+            text += &format!(
+                "# --delete deletes only what is named here.\nowns:\n  topics:{}\n",
+                behind_key(&topics)
+            );
         }
         for (part, items) in self.parts() {
             text += &format!("{part}:{}\n", if items.is_empty() { " []" } else { "" });
@@ -96,7 +89,10 @@ fn scalar(text: &str) -> String {
         && !text.ends_with(':')
         && !["null", "true", "false", "yes", "no", "on", "off", "y", "n"]
             .contains(&text.to_lowercase().as_str());
-    if is_word { text.to_owned() } else { json!(text).to_string() }
+    // YAML forbids these two even in quotes.
+    let quoted =
+        || json!(text).to_string().replace('\u{fffe}', r"\ufffe").replace('\u{ffff}', r"\uffff");
+    if is_word { text.to_owned() } else { quoted() }
 }
 
 fn item<const N: usize>(fields: [(&str, Value); N]) -> Item {

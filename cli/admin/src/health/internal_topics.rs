@@ -7,6 +7,8 @@ use kraft_model::schemas::SCHEMAS_TOPIC;
 use super::finding::{Finding, finding};
 use kraft_output::counted;
 
+pub const TOPIC_REFUSED: &str = "topic-refused";
+
 /// A broker's clients wait for a topic that the controller refuses.
 pub(super) fn uncreated(topic: &str, missing_brokers: usize, why: &str) -> Finding {
     let of_groups = CoordinatorKind::Group.waiting();
@@ -15,7 +17,11 @@ pub(super) fn uncreated(topic: &str, missing_brokers: usize, why: &str) -> Findi
         _ if topic == CoordinatorKind::Transaction.topic() => {
             CoordinatorKind::Transaction.waiting()
         }
-        _ => of_groups,
+        _ if topic == CoordinatorKind::Group.topic() => of_groups,
+        _ => {
+            let what = format!("{topic} of KAFKA_CREATE_TOPICS cannot be created: {why}");
+            return finding(TOPIC_REFUSED, what, "change that variable, or start more brokers");
+        }
     };
     let next = match missing_brokers {
         0 => "remove that cause; the next client then creates the topic".to_owned(),
@@ -25,7 +31,7 @@ pub(super) fn uncreated(topic: &str, missing_brokers: usize, why: &str) -> Findi
         ),
     };
     finding(
-        "topic-refused",
+        TOPIC_REFUSED,
         format!("{who} cannot work, because {topic} cannot be created: {why}"),
         &next,
     )

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use kraft_output::counted;
+use kraft_output::{command, counted};
 
 use super::finding::{Finding, finding};
 use crate::placement::{Partition, Survey, named};
@@ -39,7 +39,8 @@ pub(super) fn too_few_replicas(survey: &Survey) -> Option<Finding> {
     let what = format!("{count} with fewer replicas than min.insync.replicas, {effect}: {names}");
     let topic = if topics.len() == 1 { first } else { "TOPIC" };
     let next = format!(
-        "kraft topics alter {topic} --replication-factor N, or lower the minimum: kraft topics alter {topic} --set min.insync.replicas=N"
+        "{0} --replication-factor N, or lower the minimum: {0} --set min.insync.replicas=N",
+        command!("kraft topics alter {}", topic)
     );
     let partitions = partitions.into_iter().map(named).collect();
     Some(Finding { partitions, ..finding("too-few-replicas", what, &next) })

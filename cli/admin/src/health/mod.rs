@@ -1,6 +1,7 @@
 //! What is wrong with a cluster, and the command that mends it.
 
 mod controllers;
+mod defaults;
 mod finding;
 mod internal_topics;
 mod minimum;
@@ -17,11 +18,12 @@ use serde::Serialize;
 use crate::placement::{Partition, Survey, named, plans, some, throttle};
 use crate::quorum::Quorum;
 use crate::requests::quorum::QuorumAccess;
-use crate::system::{Fact, System};
+use crate::system::System;
 pub use controllers::Controllers;
 pub use finding::{Finding, Offsets};
 use finding::{MAKE_ROOM, finding};
-use kraft_output::{Context, Failure, counted, size};
+pub use internal_topics::TOPIC_REFUSED;
+use kraft_output::{Context, Failure, Gap, command, counted, size};
 pub use stuck::{RECORDS_LOST, Troubles};
 
 /// A broker that knows no active controller waits for one.
@@ -86,6 +88,7 @@ pub async fn health(client: &Client, controllers: &Controllers) -> Result<Health
     health.problems.extend(troubles.findings(client).await?);
     health.check_disks(&survey, &troubles);
     health.check_partitions(&survey);
+    health.problems.extend(defaults::differing(&survey));
     if survey.partitions.contains_key(&(SCHEMAS_TOPIC.to_owned(), 0)) {
         let failed = || format!("cannot read the configuration of {SCHEMAS_TOPIC}");
         health.problems.extend(internal_topics::expiring_schemas(client).await.doing(failed)?);
@@ -122,6 +125,12 @@ impl Health {
         self.hints.iter().all(|hint| hint.kind != unchecked::DISKS)
     }
 
+    /// What the cluster has not let the client see.
+    pub fn gaps(&self) -> impl Iterator<Item = Gap> {
+        let unchecked = self.hints.iter().filter(|hint| hint.kind.starts_with("unchecked-"));
+        unchecked.map(|hint| Gap::new(hint.kind, &hint.what))
+    }
+
     /// Whether the cluster has a quorum, and no active controller responds. `brokers_alive` then counts the brokers that respond.
     pub fn is_leaderless(&self) -> bool {
         self.problems.iter().any(|problem| problem.kind == quorum::NO_CONTROLLER)
@@ -144,7 +153,7 @@ impl Health {
             self.problems.push(finding(
                 "broker-down",
                 what,
-                &format!("start it, or check its link to the controllers if it runs; if it is permanently gone: kraft brokers {command} {id}"),
+                &format!("start it, or check its link to the controllers if it runs; if it is permanently gone: {}", command!("kraft brokers {} {}", command, id)),
             ));
         }
         for (id, why) in &survey.disks.silent {
@@ -209,11 +218,7 @@ impl Health {
             }),
         ];
         self.problems.extend(found.into_iter().flatten());
-        let findings = match survey.system.caps_min_isr {
-            Fact::Yes => &mut self.hints,
-            Fact::No | Fact::CannotTell => &mut self.problems,
-        };
-        findings.extend(minimum::too_few_replicas(survey));
+        self.problems.extend(minimum::too_few_replicas(survey));
     }
 
     fn check_placement(&mut self, survey: &Survey, throttled_topics: usize) {

@@ -12,7 +12,7 @@ use kraft_model::collect::CollectByInsert;
 use super::finding::{Finding, MAKE_ROOM, Offsets, finding};
 use super::internal_topics::uncreated;
 use crate::placement::{named, some};
-use kraft_output::{Context, Failure, list, size};
+use kraft_output::{Context, Failure, command, list, size};
 
 /// A text names so many places. JSON has all.
 const SHOWN: usize = 5;
@@ -96,6 +96,7 @@ impl Troubles {
         let (mut damaged, mut unloadable, mut hanging) = (Vec::new(), Vec::new(), Vec::new());
         let (mut lost, mut loading, mut others) = (Vec::new(), BTreeSet::new(), Vec::new());
         let (mut held, mut refused) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::new());
+        let mut quiet = BTreeMap::<i32, BTreeSet<i32>>::new();
         for &(broker, ref trouble) in &self.reported {
             let at = |partition, at: i64| StuckOffsets {
                 partition,
@@ -122,6 +123,9 @@ impl Troubles {
                 Trouble::Uncreated { topic, missing_brokers, why } => {
                     refused.insert(topic, uncreated(topic, *missing_brokers, why));
                 }
+                Trouble::Silent { follower } => {
+                    _ = quiet.entry(*follower).or_default().insert(broker)
+                }
                 Trouble::NotContinued { controller } => {
                     others.push(not_continued(broker, *controller));
                 }
@@ -132,6 +136,8 @@ impl Troubles {
         found.extend(damage(&damaged, metadata, moving));
         found.extend(coordinators(&unloadable).into_iter().chain(transactions(&hanging)));
         found.extend(held.iter().filter_map(|(by, places)| held_writes(*by, places)));
+        quiet.retain(|follower, _| !held.contains_key(follower));
+        found.extend(quiet.iter().map(|(follower, leaders)| silent_follower(*follower, leaders)));
         found.extend(refused.into_values());
         found.extend(fixtures(&loading).into_iter().chain(others));
         found.dedup();
@@ -226,7 +232,7 @@ fn damage(
                 format!("{stops} at damaged records that no replica has"),
                 format!(
                     "stop the broker and put the segment back from a backup, or give the records up: \
-                     kraft topics alter {topic} --set unclean.leader.election.enable=true, and delete that key afterwards"
+                     {}, and delete that key afterwards", command!("kraft topics alter {} --set unclean.leader.election.enable=true", topic)
                 ),
             ),
             Source::Down(mut brokers) => {
@@ -254,19 +260,30 @@ fn coordinators(places: &[StuckOffsets]) -> Option<Finding> {
 fn transactions(places: &[StuckOffsets]) -> Option<Finding> {
     let state = "read_committed consumers stop at a transaction that no coordinator ends";
     let next = match places {
-        [StuckOffsets { partition, offsets, .. }] => {
-            format!(
-                "kraft transactions abort {} --start-offset {}",
-                named(partition),
-                offsets.start
-            )
-        }
+        [StuckOffsets { partition, offsets, .. }] => command!(
+            "kraft transactions abort {} --start-offset {}",
+            named(partition),
+            offsets.start
+        )
+        .into(),
         _ => "kraft transactions abort TOPIC/PARTITION --start-offset OFFSET".to_owned(),
     };
     at_places("hanging-transaction", state, places, &next)
 }
 
 /// The brokers of the places are the leaders, which wait for the broker `by`.
+fn silent_follower(follower: i32, leaders: &BTreeSet<i32>) -> Finding {
+    let what = format!(
+        "broker {follower} has stopped to fetch from broker {}, so writes with acks=all would wait for it",
+        list(leaders)
+    );
+    let next = format!(
+        "check broker {follower} and that link ('kraft heal' ends cuts and pauses in a local cluster); \
+         after replica.lag.time.max.ms it leaves the ISR"
+    );
+    finding("follower-silent", what, &next)
+}
+
 fn held_writes(by: i32, places: &[StuckOffsets]) -> Option<Finding> {
     let leaders = places
         .iter()
@@ -289,8 +306,8 @@ fn fixtures(partitions: &BTreeSet<&PartitionName>) -> Option<Finding> {
     let all = || partitions.iter().copied();
     let what = format!("producers are refused until the load of a fixture ends: {}", some(all()));
     let next = format!(
-        "wait for the load; if it was interrupted, run 'kraft topics delete {}', and load the fixture again",
-        topic(all())
+        "wait for the load; if it was interrupted, run {:#}, and load the fixture again",
+        command!("kraft topics delete {}", topic(all()))
     );
     let found =
         Finding { partitions: all().map(named).collect(), ..finding("loading", what, &next) };

@@ -33,6 +33,16 @@ pub(super) fn in_survey(survey: &mut Survey) -> Vec<Finding> {
         };
         hints.push(finding("unchecked-topics", what, next));
     }
+    let hides_defaults =
+        |id: &&i32| survey.brokers.get(id).is_some_and(|it| it.topic_defaults.is_empty());
+    if disks.dirs.len() > 1 && disks.dirs.keys().any(|id| hides_defaults(&id)) {
+        let what = "it is not checked whether the brokers have the same retention".to_owned();
+        hints.push(finding(
+            "unchecked-defaults",
+            what,
+            "ask for the permission DescribeConfigs on the cluster",
+        ));
+    }
     hints
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use kraft_client::{Client, ClientError, LogDir, PartitionName};
 use kraft_model::collect::CollectByInsert;
-use kraft_output::{Failure, list, notice, visible};
+use kraft_output::{Failure, list, warn};
 
 /// A broker that hangs is listed as alive until its session ends. It must not hold up each command for so long.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -101,7 +101,8 @@ impl Disks {
     pub(crate) fn warn_of_silent(&self) {
         if let Some(why) = self.silent.values().next() {
             let brokers = list(self.silent.keys());
-            notice(&visible(&format!("warning: the sizes on broker {brokers} are unknown: {why}")));
+            // Still true: the answer shows these values as unknown.
+            warn(format!("the sizes on broker {brokers} are unknown: {why}"));
         }
     }
 

@@ -18,4 +18,5 @@ pub use carry_out::{Status, cancel, carry_out};
 pub use disks::Disks;
 pub use names::{Selector, named, some};
 pub use plan::{Plan, Step};
+pub(crate) use survey::DISCARDING_KEYS;
 pub use survey::{Partition, Survey, Usage};

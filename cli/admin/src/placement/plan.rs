@@ -187,6 +187,11 @@ fn check_replicas(
         "start one of their brokers. If these are gone, 'kraft partitions elect --unclean TOPIC' takes a replica that lags; \
          without any, run 'kraft topics delete TOPIC'",
     )?;
+    refuse(
+        &|_, now| now.hides_min_isr,
+        "min.insync.replicas of these partitions is unknown, so a move could stop their writes",
+        "ask for the permission DescribeConfigs on their topics",
+    )?;
     let down: BTreeSet<&_> = moving()
         .flat_map(|it| &it.replicas)
         .filter(|&&id| !survey.is_alive(id))

@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use futures_util::future::join_all;
 use kraft_client::{Client, ClientError, PartitionName, Reassignment, ResourceKind, within};
 use kraft_model::collect::CollectByInsert;
-use kraft_model::metadata::config::MIN_INSYNC_REPLICAS;
+use kraft_model::metadata::config::{MIN_INSYNC_REPLICAS, topic_key};
 use serde::Serialize;
 
 use super::disks::Disks;
 use super::names::{Selector, named};
 use crate::system::{Fact, System};
-use kraft_output::{Context, Failure, counted, list, notice, visible};
+use crate::units::in_unit_of_topics;
+use kraft_output::{Context, Failure, command, counted, list, warn};
 
 #[derive(Debug, Default)]
 pub struct Survey {
@@ -32,6 +33,8 @@ pub struct Broker {
     pub is_alive: bool,
     /// The free bytes below which a broker of kraft refuses producers, if they are configured.
     pub reserve: Option<u64>,
+    /// Its values of [`DISCARDING_KEYS`] for topics without their own, as far as it shows them.
+    pub topic_defaults: BTreeMap<&'static str, String>,
 }
 
 #[derive(Clone, Debug, Default, Serialize)]
@@ -43,6 +46,9 @@ pub struct Partition {
     pub adding: Vec<i32>,
     pub removing: Vec<i32>,
     pub min_isr: usize,
+    /// The client may not read `min_isr`, which counts as 1 then.
+    #[serde(skip)]
+    pub hides_min_isr: bool,
     pub size_bytes: Option<u64>,
     #[serde(skip)]
     pub is_internal: bool,
@@ -84,12 +90,24 @@ impl Partition {
 }
 
 impl Broker {
-    async fn read_reserve(&mut self, client: &Client, id: i32) {
-        let keys = client.describe_configs(ResourceKind::Broker, &id.to_string()).await;
-        let reserve = keys.into_iter().flatten().find(|key| key.name == "log.min.free.bytes");
-        self.reserve = reserve.and_then(|key| key.value?.parse().ok());
+    async fn read_keys(&mut self, client: &Client, id: i32) {
+        let keys = client
+            .describe_configs(ResourceKind::Broker, &id.to_string())
+            .await
+            .unwrap_or_default();
+        let value = |name: &str| keys.iter().find(|key| key.name == name)?.value.as_deref();
+        self.reserve = value("log.min.free.bytes").and_then(|value| value.parse().ok());
+        for key in DISCARDING_KEYS {
+            let mut names =
+                topic_key(key).into_iter().flat_map(|key| key.node_keys).map(|it| it.name);
+            self.topic_defaults
+                .extend(names.find_map(|name| Some((key, in_unit_of_topics(name, value(name)?)?))));
+        }
     }
 }
+
+/// The keys of topics by which a broker removes records.
+pub(crate) const DISCARDING_KEYS: [&str; 3] = ["cleanup.policy", "retention.bytes", "retention.ms"];
 
 fn failed() -> String {
     "cannot describe the cluster's partitions".to_owned()
@@ -106,7 +124,8 @@ impl Survey {
     pub async fn to_show(client: &Client) -> Result<Survey, Failure> {
         let survey = Survey::as_far_as_known(client).await?;
         if let Some(error) = &survey.without_moves {
-            notice(&visible(&format!("warning: it is unknown which partitions move: {error}")));
+            // Still true: the replicas and leaders that the answer shows are the present ones.
+            warn(format!("it is unknown which partitions move: {error}"));
         }
         survey.disks.warn_of_silent();
         survey.system.warn_of_hidden_isr();
@@ -136,7 +155,7 @@ impl Survey {
                 Broker {
                     rack: it.rack.map(|it| it.to_string()),
                     is_alive: !it.is_fenced,
-                    reserve: None,
+                    ..Broker::default()
                 },
             )
         });
@@ -153,7 +172,7 @@ impl Survey {
         survey.disks = Disks::of(client, survey.alive()).await;
         let responding =
             survey.brokers.iter_mut().filter(|(id, _)| survey.disks.dirs.contains_key(id));
-        join_all(responding.map(|(id, broker)| broker.read_reserve(client, *id))).await;
+        join_all(responding.map(|(id, broker)| broker.read_keys(client, *id))).await;
         for (topic, described) in topics {
             let min_isr = min_isrs.get(&topic).and_then(|it| it.trim().parse().ok()).unwrap_or(1);
             let is_internal = described.internal;
@@ -174,6 +193,7 @@ impl Survey {
                         adding,
                         removing,
                         min_isr,
+                        hides_min_isr: has_minimum && !min_isrs.contains_key(&topic),
                         size_bytes,
                         is_internal,
                     },
@@ -234,7 +254,10 @@ impl Survey {
                         "the topic has {}, numbered from 0",
                         counted(count, "partition")
                     ))
-                    .next(format!("list them with 'kraft partitions list {topic}'")),
+                    .next(format!(
+                        "list them with {:#}",
+                        command!("kraft partitions list {}", topic)
+                    )),
             }
         })
     }

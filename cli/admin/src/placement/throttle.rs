@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use kraft_client::{AlterOp, Client, ClientError, ResourceKind, is_unknown_topic, within};
 use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::config::MIN_INSYNC_REPLICAS;
-use kraft_output::{notice, visible};
+use kraft_output::{command, warn};
 
 use super::disks::patience;
 use super::plan::Step;
@@ -36,7 +36,8 @@ impl Throttle {
             copying.flat_map(|it| it.from.iter().chain(&it.replicas)).collect_by_insert();
         for id in client.unfenced_brokers().await?.iter().filter(|id| involved.contains(id)) {
             if unresponsive.contains(id) {
-                notice(&format!("warning: broker {id} does not respond, so it gets no throttle"));
+                // Still true: the rate of its receivers limits what it sends.
+                warn(format!("broker {id} does not respond, so it gets no throttle"));
                 continue;
             }
             self.set(
@@ -144,13 +145,13 @@ async fn restore_rate(
 ) -> Result<(), ClientError> {
     let restoring = client.alter_configs(ResourceKind::Broker, broker, changes, false);
     let Err(error) = within(patience(client), restoring).await else { return Ok(()) };
-    let options = String::from_iter(changes.iter().map(|change| match change {
-        AlterOp::Set(key, value) => format!(" --set {key}={value}"),
-        AlterOp::Delete(key) => format!(" --delete {key}"),
-    }));
-    notice(&visible(&format!(
-        "warning: broker {broker} may keep its throttle ({error}); later, run 'kraft configs alter broker {broker}{options}'"
-    )));
+    let options = changes.iter().flat_map(|change| match change {
+        AlterOp::Set(key, value) => ["--set".to_owned(), format!("{key}={value}")],
+        AlterOp::Delete(key) => ["--delete".to_owned(), key.clone()],
+    });
+    let restore = command!("kraft configs alter broker {}", broker).with(options);
+    // Still true: a broker's rate has no effect without the keys of a topic.
+    warn(format!("broker {broker} may keep its throttle ({error}); later, run {restore:#}"));
     if error.is_retriable() { Ok(()) } else { Err(error) }
 }
 

@@ -1,7 +1,7 @@
 //! Finds out, only by reading, whether a registry would refuse a change.
 
 use kraft_isolation::Schema;
-use kraft_output::{Failure, list, notice, or_dash, visible};
+use kraft_output::{Failure, list, or_dash, visible, warn};
 use kraft_schemas::wire::SchemaId;
 use serde::Deserialize;
 use serde_json::Value;
@@ -57,9 +57,8 @@ impl Registry {
             }
             return Err(refusal(problems).next("change the schema. This is kraft's verdict; for the registry's, register the changed imports first"));
         }
-        notice(&visible(&format!(
-            "warning: the compatibility of '{subject}' cannot be checked in advance"
-        )));
+        // Still true: the registry itself refuses an incompatible schema.
+        warn(format!("the compatibility of '{subject}' cannot be checked in advance"));
         Ok(())
     }
 
@@ -143,17 +142,19 @@ impl Registry {
             .next("use a new cluster, or load the fixture before anything else registers a schema"))
     }
 
-    /// Warns if the subject is new, and an existing one has almost its name.
-    pub async fn warn_of_similar_subject(&self, subject: &str) {
+    /// For each of these subjects that is new, an existing one that has almost its name.
+    pub async fn similar_subjects(&self, subjects: &[&str]) -> Vec<String> {
         // A user may lack the permission to list subjects.
         let all = self.subjects().await.unwrap_or_default();
-        if all.iter().all(|known| known != subject)
-            && let Some(known) = all.iter().find(|known| is_slip(subject, known))
-        {
-            notice(&visible(&format!(
-                "warning: the subject '{subject}' is new. Do you mean '{known}'?"
-            )));
-        }
+        let similar = |subject: &&str| {
+            let known = all.iter().find(|known| is_slip(subject, known))?;
+            Some(format!("the subject '{subject}' is new. Do you mean '{known}'?"))
+        };
+        subjects
+            .iter()
+            .filter(|subject| all.iter().all(|known| known != *subject))
+            .filter_map(similar)
+            .collect()
     }
 }
 

@@ -13,6 +13,9 @@ use crate::templates::is_placeholder;
 use crate::typos::Known;
 use kraft_output::{Context, Failure};
 
+/// Apache Kafka's controller searches all ACLs for each one that is removed.
+pub(crate) const REMOVALS_PER_REQUEST: usize = 500;
+
 #[derive(Serialize)]
 pub struct Row {
     pub permission: &'static str,
@@ -58,7 +61,14 @@ pub async fn remove(
         validate_change(client, "remove the ACLs").await?;
         return list(client, filter).await;
     }
-    Ok(client.delete_acls(filter).await.doing(failed)?.iter().map(row).collect())
+    let mut rows = Vec::new();
+    for some in client.acls(filter).await.doing(failed)?.chunks(REMOVALS_PER_REQUEST) {
+        let filters = Vec::from_iter(some.iter().map(only));
+        for removed in client.delete_acls_by_each_filter(&filters).await.doing(failed)? {
+            rows.extend(removed.doing(failed)?.iter().map(row));
+        }
+    }
+    Ok(rows)
 }
 
 /// Fails if the cluster has no authorizer, or says that this client may not change ACLs.

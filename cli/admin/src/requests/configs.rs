@@ -13,7 +13,7 @@ use kraft_model::metadata::config::{
 use serde::Serialize;
 
 use crate::protection::{self, Effect};
-use kraft_output::{Context, Failure, notice};
+use kraft_output::{Context, Failure, warn};
 
 /// One key.
 #[derive(Serialize)]
@@ -174,7 +174,8 @@ pub fn warn_of_unknown_resets(kind: ResourceKind, keys: &[String]) {
             _ => None,
         };
         if meant.is_some_and(|meant| meant != key) {
-            notice(&format!("warning: Kafka has no key '{key}'{}", did_you_mean(meant)));
+            // Still true: the broker has stored or refused the key as it is written.
+            warn(format!("Kafka has no key '{key}'{}", did_you_mean(meant)));
         }
     }
 }

@@ -8,7 +8,7 @@ use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::{FORMAT_FEATURE, FeatureUpdate, FormatLevel};
 use serde::Serialize;
 
-use kraft_output::{Context, Failure, list, notice};
+use kraft_output::{Context, Failure, list, warn};
 
 /// How long brokers may need to replay a change.
 const REPLAY: Duration = Duration::from_secs(5);
@@ -39,8 +39,9 @@ pub async fn describe(client: &Client) -> Result<Vec<Row>, Failure> {
     let ids = registered.iter().map(|broker| broker.broker_id.0);
     let missing = ids.filter(|id| !features.contains_key(id)).collect_by_insert::<BTreeSet<_>>();
     if !missing.is_empty() {
-        notice(&format!(
-            "warning: the features of broker {} are unknown: fenced, or no response",
+        // Still true: the levels in force are the cluster's, and the answer has them.
+        warn(format!(
+            "the features of broker {} are unknown: fenced, or no response",
             list(&missing)
         ));
     }

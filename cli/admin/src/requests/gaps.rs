@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kraft_client::{Answers, Client, ClientError, PartitionName, is_unknown_topic, within};
-use kraft_output::{Context, Failure, notice, visible};
+use kraft_output::{Context, Failure, warn};
 
 use crate::placement::some;
 
@@ -39,7 +39,8 @@ impl Gaps {
 
     /// Prints all but the last failure, which it returns.
     pub fn report(mut self) -> Result<(), Failure> {
-        self.warnings.iter().for_each(|text| notice(&visible(&format!("warning: {text}"))));
+        // Still true: the answer marks each of these values. What it lacks without a mark is a failure.
+        self.warnings.iter().for_each(warn);
         let last = self.failures.pop();
         self.failures.into_iter().for_each(|failure| drop(failure.printed()));
         last.map_or(Ok(()), Err)
@@ -76,10 +77,8 @@ impl Gaps {
         let offline = partitions.filter(|partition| partition.leader.is_none());
         let offline = Vec::from_iter(offline.map(|partition| (topic.to_owned(), partition.index)));
         if !offline.is_empty() {
-            self.warn(format!(
-                "{things} may be missing, because there is no leader for {}",
-                some(&offline)
-            ));
+            let why = format!("there is no leader for {}", some(&offline));
+            self.fail(Failure::new(format!("{things} may be missing")).because(why));
         }
         let (lists, silent) =
             by_cause(within(client.options().total_timeout / 2, listing).await.doing(failed)?);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use kraft_client::{AlterOp, Client, CreatedTopic, NewTopic, within};
 use kraft_model::metadata::config::MIN_INSYNC_REPLICAS;
-use kraft_output::{notice, visible};
+use kraft_output::warn;
 
 use super::configs;
 use crate::system::System;
@@ -35,7 +35,7 @@ pub(crate) async fn warn_of_few_replicas(
     if let Some(minimum) = minimum
         && let Some(replicas) = factor.and_then(|factor| usize::try_from(factor).ok())
     {
-        warn(client, &wanted.name, minimum, replicas).await;
+        warn_of_minimum(client, &wanted.name, minimum, replicas).await;
     }
 }
 
@@ -62,7 +62,7 @@ pub async fn warn_of_change(client: &Client, topic: &str, changes: &[AlterOp]) {
         && let Some(fewest) =
             found.partitions.iter().map(|partition| partition.replicas.len()).min()
     {
-        warn(client, topic, &minimum, fewest).await;
+        warn_of_minimum(client, topic, &minimum, fewest).await;
     }
     warn_of_ignored(client, topic, set.into_iter()).await;
 }
@@ -72,12 +72,13 @@ async fn system(client: &Client) -> System {
     within(PATIENCE, System::ask(client)).await.unwrap_or_default()
 }
 
-async fn warn(client: &Client, topic: &str, minimum: &str, replicas: usize) {
+async fn warn_of_minimum(client: &Client, topic: &str, minimum: &str, replicas: usize) {
     // The usual topic has enough replicas, and then the cluster is asked nothing.
     if System::default().min_isr_warning(topic, minimum, replicas).is_some()
         && let Some(warning) = system(client).await.min_isr_warning(topic, minimum, replicas)
     {
-        notice(&format!("warning: {warning}"));
+        // Still true: the topic is as the user has asked, and `kraft health` fails for it.
+        warn(warning);
     }
 }
 
@@ -85,9 +86,8 @@ async fn warn_of_ignored(client: &Client, topic: &str, keys: impl Iterator<Item 
     for key in keys.filter(|key| System::may_ignore_topic_setting(key)) {
         let system = system(client).await;
         if system.ignores_topic_setting(key) {
-            notice(&visible(&format!(
-                "warning: {system} accepts {key} for topic '{topic}', and ignores it"
-            )));
+            // Still true: that system decides this by itself, for every client.
+            warn(format!("{system} accepts {key} for topic '{topic}', and ignores it"));
         }
     }
 }

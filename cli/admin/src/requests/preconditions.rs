@@ -9,7 +9,7 @@ use kraft_client::{Client, ConfigEntry, ResourceKind, within};
 use kraft_model::ErrorCode;
 use kraft_model::access::Operation;
 use kraft_model::collect::CollectByInsert;
-use kraft_output::{Context, Failure, notice, visible};
+use kraft_output::{Context, Failure, warn};
 
 use super::quorum::is_timeout;
 use crate::placement::Plan;
@@ -121,9 +121,10 @@ pub async fn check_topic_deletion_enabled(client: &Client, what: &str) -> Result
         }
     }
     if let Some(error) = last_error {
-        notice(&visible(&format!(
-            "warning: delete.topic.enable is unknown, so a deletion may still be refused: {error}"
-        )));
+        // Still true: a deletion that the controller refuses is an error.
+        warn(format!(
+            "delete.topic.enable is unknown, so a deletion may still be refused: {error}"
+        ));
     }
     Ok(())
 }

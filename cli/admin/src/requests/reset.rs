@@ -52,6 +52,7 @@ pub struct Plan<'a> {
     /// Its `is_shared` is also set for a share group that exists.
     wanted: Wanted<'a>,
     resets: Vec<Reset>,
+    pub creates_group: bool,
     /// Each names something that the user may not have meant.
     pub warnings: Vec<String>,
 }
@@ -97,9 +98,6 @@ pub async fn plan<'a>(client: &Client, wanted: Wanted<'a>) -> Result<Plan<'a>, F
         });
     }
     let mut warnings = Vec::new();
-    if is_new {
-        warnings.push(format!("group '{group}' does not exist, so a reset creates it; 'kraft groups list' shows the others"));
-    }
     if resets.len() < partitions.len() {
         let skipped = partitions.iter().filter(|name| !before.contains_key(name));
         warnings.push(format!("the group has no offset to shift in {}", some(skipped)));
@@ -107,6 +105,7 @@ pub async fn plan<'a>(client: &Client, wanted: Wanted<'a>) -> Result<Plan<'a>, F
     Ok(Plan {
         wanted: Wanted { is_shared: wanted.is_shared || is_known_as_shared, ..wanted },
         resets,
+        creates_group: is_new,
         warnings,
     })
 }

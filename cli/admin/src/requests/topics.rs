@@ -15,7 +15,7 @@ use serde::Serialize;
 
 use super::configs::Config;
 use crate::placement::Disks;
-use kraft_output::{self as output, Context, Failure};
+use kraft_output::{self as output, Context, Failure, warn};
 
 /// The outcome of a command for a topic: `created`, `exists`, `altered`, `deleted`, `absent` ...
 #[derive(Serialize)]
@@ -359,11 +359,8 @@ pub async fn warn_of_differences(client: &Client, wanted: &NewTopic) {
         }
     }
     if !others.is_empty() {
-        output::notice(&format!(
-            "warning: topic '{}' stays as it is, with {}",
-            wanted.name,
-            others.join(" and ")
-        ));
+        // Still true: the user has asked to create the topic only if it is missing.
+        warn(format!("topic '{}' stays as it is, with {}", wanted.name, others.join(" and ")));
     }
 }
 

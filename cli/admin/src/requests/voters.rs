@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use super::quorum::QuorumAccess;
 use crate::quorum::{Change, ChangeFailed, Quorum, Replica};
-use kraft_output::Failure;
+use kraft_output::{Failure, command};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum VoterAction {
@@ -265,8 +265,12 @@ fn to_add(quorum: &Quorum, voter: &Voter) -> Result<Target, NoTarget> {
                 .failed(voter.id)
                 .because(format!("it is a voter with another directory, {}", key.directory))
                 .next(format!(
-                    "remove that first: kraft quorum remove-voter {} --directory-id {}",
-                    voter.id, key.directory
+                    "remove that first: {}",
+                    command!(
+                        "kraft quorum remove-voter {} --directory-id {}",
+                        voter.id,
+                        key.directory
+                    )
                 )),
         ));
     }

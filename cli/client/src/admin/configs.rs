@@ -195,6 +195,27 @@ impl Client {
         name: &str,
         with_synonyms: bool,
     ) -> Result<Vec<(ConfigEntry, Vec<Synonym>)>, ClientError> {
+        self.describe_at(async || self.config_target(kind, name).await, kind, name, with_synonyms)
+            .await
+    }
+
+    /// The keys that a node of kraft which is only a controller has told a broker. Kafka refuses the request.
+    pub async fn controller_configs(
+        &self,
+        controller: i32,
+    ) -> Result<Vec<ConfigEntry>, ClientError> {
+        let (kind, name) = (number(ResourceKind::Broker), controller.to_string());
+        let described = self.describe_at(async || self.any().await, kind, &name, false).await?;
+        Ok(described.into_iter().map(|(entry, _)| entry).collect())
+    }
+
+    async fn describe_at(
+        &self,
+        connect: impl AsyncFn() -> Result<Arc<Connection>, ClientError>,
+        kind: i8,
+        name: &str,
+        with_synonyms: bool,
+    ) -> Result<Vec<(ConfigEntry, Vec<Synonym>)>, ClientError> {
         check_lengths(ApiKey::DescribeConfigs, [name])?;
         let resource = DescribeConfigsResource::default()
             .with_resource_type(kind)
@@ -205,7 +226,7 @@ impl Client {
             .with_include_synonyms(with_synonyms);
         let timeout = self.options().request_timeout;
         retrying(self.options(), async || {
-            let connection = self.config_target(kind, name).await?;
+            let connection = connect().await?;
             let response = connection.call(&request, timeout).await?;
             let result = first(ApiKey::DescribeConfigs, "the resource", response.results)?;
             let message = result.error_message.as_deref();

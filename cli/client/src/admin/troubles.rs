@@ -28,7 +28,9 @@ pub enum Trouble {
     Full { dir: String, minimum: u64 },
     /// The leader has held the records from `offset` on for long, because the broker `by` has not stored them.
     Held { partition: PartitionName, offset: i64, by: i32 },
-    /// Clients wait for an internal topic that the controller refuses. It lacks so many brokers, if that is the reason.
+    /// This member of an ISR has stopped to fetch from the broker. A write would wait for it.
+    Silent { follower: i32 },
+    /// Clients wait for a topic that the controller refuses. It lacks so many brokers, if that is the reason.
     Uncreated { topic: String, missing_brokers: usize, why: String },
     /// The log of this active controller does not continue the broker's copy of the metadata.
     NotContinued { controller: i32 },
@@ -57,6 +59,9 @@ impl From<TroubleEntry> for Trouble {
                 missing_brokers: usize::try_from(from).unwrap_or(0),
                 why: entry.reason(),
             },
+            TroubleEntry::SILENT => {
+                i32::try_from(to).map_or(Trouble::Unknown, |follower| Trouble::Silent { follower })
+            }
             TroubleEntry::NOT_CONTINUED => i32::try_from(to)
                 .map_or(Trouble::Unknown, |controller| Trouble::NotContinued { controller }),
             _ => Trouble::Unknown,

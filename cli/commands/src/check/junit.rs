@@ -2,43 +2,31 @@
 
 use super::outcome::Outcome;
 use super::show;
-use crate::xml::escaped;
+use crate::junit::{Body, Suite};
 
 /// A suite `kraft check` with a case for each model or mutation.
 pub(super) fn document(outcomes: &[Outcome]) -> String {
-    let failures = outcomes.iter().filter(|outcome| !outcome.as_expected).count();
-    let seconds: f64 = outcomes.iter().map(|outcome| outcome.seconds).sum();
-    let mut text = format!(
-        "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
-         <testsuite name=\"kraft check\" tests=\"{}\" failures=\"{failures}\" time=\"{seconds:.3}\">\n",
-        outcomes.len()
-    );
-    outcomes.iter().for_each(|outcome| text += &case(outcome));
-    text + "</testsuite>\n"
-}
-
-fn case(outcome: &Outcome) -> String {
-    let (class, name) = match outcome.mutation {
-        Some(mutation) => (format!("mutation.{}", outcome.model), mutation),
-        None => ("model".to_owned(), outcome.model.as_str()),
-    };
-    let mut text = format!(
-        "  <testcase classname=\"{}\" name=\"{}\" time=\"{:.3}\">\n",
-        escaped(&class),
-        escaped(name),
-        outcome.seconds
-    );
-    let verdict = outcome.verdict_text();
-    if !outcome.as_expected {
-        let counterexample = show::counterexample(outcome);
-        let (message, counterexample) = (escaped(&verdict), escaped(&counterexample));
-        text += &format!("    <failure message=\"{message}\">{counterexample}</failure>\n");
+    let mut suite = Suite::new("check");
+    for outcome in outcomes {
+        let (class, name) = match outcome.mutation {
+            Some(mutation) => (format!("mutation.{}", outcome.model), mutation),
+            None => ("model".to_owned(), outcome.model.as_str()),
+        };
+        let message = outcome.verdict_text();
+        let summary = format!(
+            "{message}; {} states, depth {}; {}",
+            outcome.unique, outcome.depth, outcome.bounds
+        );
+        let body = match outcome.as_expected {
+            true => Body::Output(summary),
+            false => Body::Failure {
+                message,
+                text: format!("{summary}\n{}", show::counterexample(outcome)),
+            },
+        };
+        suite.add_to_class(&class, name, outcome.seconds, body);
     }
-    let out = format!(
-        "{verdict}; {} states, depth {}; {}",
-        outcome.unique, outcome.depth, outcome.bounds
-    );
-    text + &format!("    <system-out>{}</system-out>\n  </testcase>\n", escaped(&out))
+    suite.document()
 }
 
 #[cfg(test)]
@@ -81,7 +69,10 @@ mod tests {
     #[test]
     fn a_failure_contains_the_escaped_counterexample() {
         let text = document(&[outcome(true), outcome(false)]);
-        assert!(text.contains("tests=\"2\" failures=\"1\" time=\"0.500\""), "{text}");
+        assert!(
+            text.contains("tests=\"2\" failures=\"1\" errors=\"0\" skipped=\"0\" time=\"0.500\""),
+            "{text}"
+        );
         assert!(text.contains("VIOLATED: one &lt;leader&gt; &amp; no more"), "{text}");
         assert!(text.contains("node 1 &quot;votes&quot;"), "{text}");
         assert_eq!(text.matches("<failure").count(), 1, "{text}");

@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use explanation::Explanation;
 use kraft_check::{Configuration, Mutation, Tier};
 use kraft_model::Bug;
-use kraft_output::{Context, Failure, OutputArgs, notice};
+use kraft_output::{Context, Failure, OutputArgs, command, warn};
 use outcome::Outcome;
 use replay::Recorded;
 use show::Lines;
@@ -150,7 +150,8 @@ pub fn run(args: &CheckArgs) -> Result<(), Failure> {
 
 fn report(path: &Path, outcomes: &[Outcome]) -> Result<(), Failure> {
     if path.extension().is_some_and(|extension| extension == "html") {
-        notice("warning: --report writes JSON; --report-html writes a page");
+        // Still true: the file has the JSON that this option promises.
+        warn("--report writes JSON; --report-html writes a page");
     }
     let text = if path.extension().is_some_and(|extension| extension == "xml") {
         junit::document(outcomes)
@@ -189,7 +190,7 @@ fn configurations(args: &CheckArgs) -> Result<Vec<Configuration>, Failure> {
     {
         if Bug::ALL.iter().any(|bug| bug.name() == unknown) {
             return Err(Failure::usage(format!("there is no model '{unknown}', but such a bug"))
-                .next(format!("search for it: kraft check --mutate {unknown}")));
+                .next(format!("search for it: {}", command!("kraft check --mutate {}", unknown))));
         }
         return Err(list::unknown(
             "model",
@@ -219,11 +220,13 @@ fn mutations(asked: &str, models: &[String]) -> Result<Vec<Mutation>, Failure> {
             Failure::usage(format!("these models do not search for the mutation '{asked}'"))
                 .next(format!("name none, or one of: {}", judges.join(", ")))
         } else if Bug::ALL.iter().any(|bug| bug.name() == asked) {
-            Failure::usage(format!("no model searches for the mutation '{asked}'"))
-                .next(format!("simulate clusters with it: kraft sim --mutate {asked}"))
+            Failure::usage(format!("no model searches for the mutation '{asked}'")).next(format!(
+                "simulate clusters with it: {}",
+                command!("kraft sim --mutate {}", asked)
+            ))
         } else if kraft_check::about(asked).is_some() {
             Failure::usage(format!("there is no mutation '{asked}', but such a model"))
-                .next(format!("see its bugs: kraft check --list {asked}"))
+                .next(format!("see its bugs: {}", command!("kraft check --list {}", asked)))
         } else if asked == "all" {
             list::unknown("search for a bug in a model", &models.join(" "), &judges)
         } else {

@@ -125,6 +125,8 @@ pub(super) struct Up {
     /// The seconds after which the start fails
     #[arg(long, value_name = "SECONDS", default_value_t = WAIT_SECONDS)]
     pub wait_timeout: u64,
+    #[command(flatten)]
+    pub waivers: kraft_output::Waivers,
     /// Do not start the services that the named ones depend on
     #[arg(long)]
     pub no_deps: bool,

@@ -12,12 +12,13 @@ use kraft_admin::block_on;
 use kraft_admin::signals::Signals;
 use kraft_docker::compose::{
     self, Client, Exec, Lifetime, LogOptions, Plan, Project, Recreation, ServiceRow, Sources,
-    StartOptions, Started,
+    StartOptions,
 };
 use kraft_docker::{ClusterOptions, DockerApi, Home, Options, Purpose};
 use kraft_local::program::this_binary;
-use kraft_local::quoting::quoted;
-use kraft_output::{Context, Failure, duration, line, notice, table};
+use kraft_output::{
+    Context, Failure, Verdict, Waivers, duration, line, notice, quoted, table, warn,
+};
 use tokio::task::LocalSet;
 
 pub use self::args::ComposeArgs;
@@ -66,8 +67,10 @@ impl ComposeArgs {
         let home = self.home()?;
         match home.engine()? {
             Some(_) => Ok(Client::of(&home)),
-            None => Err(Failure::new("the project is not running")
-                .next(format!("start it with 'kraft compose{} up -d'", self.written()))),
+            None => Err(Failure::new("the project is not running").next(format!(
+                "start it with 'kraft compose{written} up -d'",
+                written = self.written()
+            ))),
         }
     }
 }
@@ -81,7 +84,8 @@ async fn act(args: &ComposeArgs) -> Result<(), Failure> {
         Action::Up(options) => up(args, options).await,
         Action::Down { volumes, timeout, rmi, .. } => {
             if rmi.is_some() {
-                notice("warning: --rmi removes nothing, because kraft's stand-ins have no images");
+                // Still true: the command does all that it would do without this option or key.
+                warn("--rmi removes nothing, because kraft's stand-ins have no images");
             }
             down(args, *volumes, *timeout).await
         }
@@ -160,7 +164,8 @@ async fn up(args: &ComposeArgs, up: &Up) -> Result<(), Failure> {
     let replicas = BTreeMap::from_iter(up.scale.clone());
     let project = Project::load(&Sources { replicas, ..args.sources() })?;
     if up.pull.as_deref() == Some("always") {
-        notice("warning: --pull fetches nothing, because kraft's stand-ins have no images");
+        // Still true: the command does all that it would do without this option or key.
+        warn("--pull fetches nothing, because kraft's stand-ins have no images");
     }
     kraft_local::target::warn_of_remote_variable();
     let plan = Plan::of(&project, &up.services, !up.no_deps)?;
@@ -197,8 +202,11 @@ async fn up(args: &ComposeArgs, up: &Up) -> Result<(), Failure> {
     let mut signals = Signals::catch()?;
     let is_detached = up.detach || up.wait;
     let shown = signals.unless(async {
-        let options =
-            StartOptions { waits_for_all: up.wait, limit: Duration::from_secs(up.wait_timeout) };
+        let options = StartOptions {
+            waits_for_all: up.wait,
+            limit: Duration::from_secs(up.wait_timeout),
+            waivers: up.waivers.clone(),
+        };
         let started = compose::start(&client, &plan, &options).await.map_err(|failure| {
             plan.left_out(&written).inspect(|left_out| notice(left_out));
             failure.next(format!(
@@ -212,13 +220,22 @@ async fn up(args: &ComposeArgs, up: &Up) -> Result<(), Failure> {
         }
         let summary = summary?;
         line(table_of(&compose::rows(&client, &[]).await?).trim_end())?;
-        line(&format!("\n{}", verdict(&started, began.elapsed())))?;
+        let judgement = up.waivers.judge(false, started.gaps);
+        let word = if judgement.verdict() == Verdict::Held {
+            "ready"
+        } else {
+            "started, but not known to be ready,"
+        };
+        line(&format!("\n{word} after {}", duration(began.elapsed())))?;
         summary.iter().chain(&plan.left_out(&written)).try_for_each(|text| line(text))?;
+        let concluded = judgement.conclude("cannot tell whether the project is ready");
         if is_detached {
-            return line(&format!(
+            return concluded.and(line(&format!(
                 "it runs in the background; 'kraft compose{written} down' ends it"
-            ));
+            )));
         }
+        // As in Docker, the other services go on, and their logs follow.
+        drop(concluded.map_err(Failure::printed));
         client
             .print_logs(
                 &[],
@@ -237,15 +254,6 @@ async fn up(args: &ComposeArgs, up: &Up) -> Result<(), Failure> {
         if is_detached { "that have started go on" } else { "are stopped, and keep their records" };
     notice(&format!("the containers {state}; 'kraft compose{written} down' removes them"));
     Err(Failure::Command(code))
-}
-
-fn verdict(started: &Started, took: Duration) -> String {
-    let took = duration(took);
-    if started.not_ready.is_empty() {
-        return format!("ready after {took}");
-    }
-    let names = Vec::from_iter(started.not_ready.iter().map(String::as_str)).join(", ");
-    format!("started in {took}, but not ready: {names} (see the warnings)")
 }
 
 /// Other commands look for `.kraft` here and above. So it goes into the project's directory if that is one of these.
@@ -271,8 +279,15 @@ async fn start_again(
     if let Some(seconds) = stop_seconds {
         client.stop(&services, seconds).await?;
     }
-    let options = StartOptions { waits_for_all: false, limit: Duration::from_secs(WAIT_SECONDS) };
-    compose::start(&client, &plan, &options).await.map(drop)
+    let options = StartOptions {
+        waits_for_all: false,
+        limit: Duration::from_secs(WAIT_SECONDS),
+        waivers: Waivers::default(),
+    };
+    match compose::start(&client, &plan, &options).await?.gaps.first() {
+        Some(gap) => Err(Failure::new("not all services are ready").because(&gap.what)),
+        None => Ok(()),
+    }
 }
 
 async fn down(args: &ComposeArgs, deletes_volumes: bool, seconds: u32) -> Result<(), Failure> {
@@ -288,7 +303,8 @@ async fn down(args: &ComposeArgs, deletes_volumes: bool, seconds: u32) -> Result
         && home.engine()?.is_some()
         && let Err(failure) = Client::of(&home).stop(&[], seconds).await
     {
-        notice(&format!("warning: the containers are killed: {}", failure.reason()));
+        // Still true: the project is down, and a kill loses no acknowledged record.
+        warn(format!("the containers are killed: {}", failure.reason()));
     }
     let state = if home.stop()? { "down" } else { "not running" };
     Lifetime::Anonymous.delete_volumes_in(&home)?;

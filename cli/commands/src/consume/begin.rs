@@ -5,7 +5,7 @@ use kraft_formats::moment;
 use kraft_model::collect::CollectByInsert;
 
 use kraft_client::{Client, ClientError, Offsets, Partitions, Start};
-use kraft_output::{Context, Failure, notice};
+use kraft_output::{Context, Failure, warn};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Begin {
@@ -56,9 +56,8 @@ pub(super) fn until(text: &str) -> Result<i64, String> {
     const EARLY_1970_MS: i64 = 1_000_000;
     let time = moment::of_option(text.strip_prefix('@').unwrap_or(text))?;
     if time < EARLY_1970_MS {
-        notice(&format!(
-            "warning: --until {text} is a time in 1970; a time before now has a unit, as in 10m"
-        ));
+        // Still true: the command obeys the time as it is written.
+        warn(format!("--until {text} is a time in 1970; a time before now has a unit, as in 10m"));
     }
     Ok(time)
 }

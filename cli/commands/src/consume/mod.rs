@@ -18,7 +18,7 @@ use kraft_formats::lines::{LineFormat, LineWriter};
 use kraft_formats::moment::now_ms;
 use kraft_local::target::{Action, Target};
 use kraft_model::collect::CollectByInsert;
-use kraft_output::{Context, Failure, Format, notice};
+use kraft_output::{Context, Failure, Format, command, notice, warn};
 use kraft_records::Record;
 use kraft_transfer::reading::{self, Origin, Printer, Stop, Subscription, Topics, Until, Wanted};
 
@@ -193,14 +193,14 @@ impl ConsumeArgs {
             )?;
         }
         if self.until.is_some_and(|time| time > now_ms() as i64) {
-            notice(
-                "warning: --until is in the future; this command ends at the present end of the log",
-            );
+            // Still true: it prints all records up to that time that exist.
+            warn("--until is in the future; this command ends at the present end of the log");
         }
         if let (Start::Time(start), Some(until)) = (self.start(), self.until)
             && until <= start
         {
-            notice("warning: --until is not later than --offset, so no time lies between them");
+            // Still true: no record lies in such a range.
+            warn("--until is not later than --offset, so no time lies between them");
         }
         if self.share.is_some() {
             target.warn_unless(
@@ -257,13 +257,15 @@ impl ConsumeArgs {
             return Err(Failure::new(self.failed()).because(NONE));
         }
         if all.is_empty() {
-            notice(&format!("warning: so far {NONE}"));
+            // Still true: the command goes on, and reads the topics that appear.
+            warn(format!("so far {NONE}"));
             return Ok(all);
         }
         for text in &self.topics {
             if Pattern::new(text).is_ok_and(|pattern| !all.keys().any(|name| pattern.matches(name)))
             {
-                notice(&format!("warning: so far '{text}' matches no topic"));
+                // Still true: the command goes on, and reads the topics that appear.
+                warn(format!("so far '{text}' matches no topic"));
             }
         }
         Ok(all)
@@ -316,13 +318,20 @@ impl ConsumeArgs {
     }
 
     fn needs_partition(&self, topic: &str, offset: i64) -> Failure {
-        let reset = |group, kind| {
+        let reset = |group: &String, kind: &str| {
+            let reset = command!("kraft groups reset-offsets {}", group).with([
+                kind,
+                "--topic",
+                topic,
+                "--to-offset",
+                &offset.to_string(),
+            ]);
             Failure::usage("a group has an offset in each partition")
-                .next(format!("set them with 'kraft groups reset-offsets {group}{kind} --topic {topic} --to-offset {offset}'"))
+                .next(format!("set them with {reset:#}"))
         };
         match (&self.group, &self.share) {
-            (Some(group), _) => reset(group, ""),
-            (_, Some(group)) => reset(group, " --share"),
+            (Some(group), _) => reset(group, "--create"),
+            (_, Some(group)) => reset(group, "--share"),
             _ => Failure::usage("an offset needs its --partition")
                 .next("--offset -5 begins five offsets before the end of each partition"),
         }

@@ -7,7 +7,7 @@ use kraft_client::{
 };
 use kraft_model::ErrorCode;
 use kraft_model::share::Verdict;
-use kraft_output::{Failure, notice};
+use kraft_output::{Failure, command, notice};
 use kraft_transfer::reading::{Printer, Stop};
 
 use super::ConsumeArgs;
@@ -75,8 +75,10 @@ async fn prepare(
     }
     match begin(client, group, &ends, args.start()).await {
         Err(error) if error.code() == Some(ErrorCode::NonEmptyGroup.code()) => {
-            let alter =
-                format!("kraft configs alter group {group} --set share.auto.offset.reset=earliest");
+            let alter = command!(
+                "kraft configs alter group {} --set share.auto.offset.reset=earliest",
+                group
+            );
             let failure = Failure::new(args.failed())
                 .because("a share group with members takes no start offsets");
             Err(Stop::Failed(

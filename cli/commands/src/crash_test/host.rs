@@ -3,9 +3,9 @@
 
 use std::path::Path;
 
-use kraft_crash::{Content, Disturbance, Host, Scenario, Task};
+use kraft_crash::{Content, Disturbance, Host, Scenario, Task, has_secret, secrets_in};
 use kraft_local::cluster::Ephemeral;
-use kraft_local::quoting::quoted;
+use kraft_output::quoted;
 use kraft_transfer::fixture::Summary as FixtureSummary;
 use kraft_transfer::fixture::lines::is_by_hand;
 
@@ -81,7 +81,10 @@ impl Host for CommandHost<'_> {
 }
 
 /// Rewrites the `words` of a crash test's command line, so that it runs only this scenario.
-fn command_for(mut words: impl Iterator<Item = String>, scenario: &Scenario, seed: u64) -> String {
+fn command_for(words: impl Iterator<Item = String>, scenario: &Scenario, seed: u64) -> String {
+    let words = Vec::from_iter(words);
+    let (secrets, mut words) = (secrets_in(&words.join(" ")), words.into_iter());
+    let quoted = |word: &str| without_secrets(word, &secrets);
     // The program keeps the name by which it was called, because it may not be in PATH.
     let mut kept = Vec::new();
     while let Some(word) = words.next()
@@ -107,6 +110,20 @@ fn command_for(mut words: impl Iterator<Item = String>, scenario: &Scenario, see
     kept.join(" ")
 }
 
+/// The word for a shell. CI keeps the verdict, so a variable's secret is taken from the environment, and another one is hidden.
+fn without_secrets(word: &str, secrets: &[String]) -> String {
+    let assignment = word.strip_prefix("--env=").unwrap_or(word);
+    let is_variable =
+        |name: &str| name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_');
+    match assignment.split_once('=').filter(|(name, _)| is_variable(name) && has_secret(assignment))
+    {
+        Some((name, value)) => format!("{}\"${name}\"", &word[..word.len() - value.len()]),
+        None => quoted(
+            &secrets.iter().fold(word.to_owned(), |word, secret| word.replace(secret, "***")),
+        ),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -119,6 +136,16 @@ mod tests {
             let output = std::process::Command::new("sh").args(["-c", &script]).output();
             assert_eq!(output.expect("it runs").stdout, word.as_bytes(), "{script}");
         }
+    }
+
+    #[test]
+    fn the_repetition_has_no_secret() {
+        let words = "kraft|crash-test|--env|DB_PASS=Xq7 a|--env=URL=pg://a:Xq8@b|--env|A=1|--|app|--api-key|Xq9";
+        let scenario = "restart".parse().expect("it exists");
+        assert_eq!(
+            command_for(words.split('|').map(str::to_owned), &scenario, 7),
+            r#"kraft crash-test --env DB_PASS="$DB_PASS" --env=URL="$URL" --env A=1 --scenario restart -- app --api-key '***'"#
+        );
     }
 
     #[test]

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use kraft_crash::{Discovery, Observation, Sink, SinkKind, has_secret};
 use kraft_local::cluster::NewCluster;
-use kraft_output::{Context, Failure, counted};
+use kraft_output::{Context, Failure, command, counted};
 use serde_json::json;
 
 use super::args::CrashTestArgs;
@@ -47,10 +47,11 @@ pub(super) fn run(args: &CrashTestArgs) -> Result<(), Failure> {
         .doing(failed)?;
 
     let next = if open.is_empty() {
-        format!(
-            "read it, and run 'kraft crash-test{}'",
-            args.file.as_ref().map_or(String::new(), |path| format!(" --file {}", path.display()))
-        )
+        let test = match &args.file {
+            Some(path) => command!("kraft crash-test --file {}", path.display()),
+            None => command!("kraft crash-test"),
+        };
+        format!("read it, and run {test:#}")
     } else {
         format!("choose the values of {} in it", open.join(" and "))
     };

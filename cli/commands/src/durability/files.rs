@@ -51,6 +51,7 @@ pub(super) fn junit(findings: &Findings) -> String {
         let seconds = finding.seconds / finding.question.partitions.len().max(1) as f64;
         suite.add(&name, (seconds * 1000.0).round() / 1000.0, body);
     }
+    suite.add_gaps(&findings.judgement());
     suite.document()
 }
 

@@ -14,9 +14,9 @@ use kraft_check::durability::{
 use kraft_durability::{
     Demonstration, Doubt, InternalTopic, Question, QuorumLimits, Survey, demonstrate,
 };
-use kraft_output::{Failure, counted, grouped, notice};
+use kraft_output::{Failure, Gap, Judgement, Waivers, counted, grouped, notice};
 
-use super::gate::{Fewest, Gate, Survival};
+use super::gate::{Fewest, Gate, Met, Survival};
 use crate::progress::Progress;
 
 /// More searches at a time would need too much memory.
@@ -37,6 +37,9 @@ pub(super) struct Findings {
     /// As [`Survey::knows_rules`].
     pub knows_rules: bool,
     pub warnings: Vec<String>,
+    /// What the cluster has not shown, as far as it concerns the gates.
+    gaps: Vec<Gap>,
+    waivers: Waivers,
     pub gates: Vec<Gate>,
     /// `--sound`
     pub demands_sound: bool,
@@ -74,6 +77,7 @@ impl Findings {
         states: usize,
         gates: Vec<Gate>,
         demands_sound: bool,
+        waivers: Waivers,
     ) -> Findings {
         let Survey {
             questions,
@@ -82,9 +86,18 @@ impl Findings {
             has_elr,
             caps_min_isr,
             knows_rules,
-            warnings,
+            mut warnings,
+            gaps_of_losses,
+            gaps_of_outages,
             ..
         } = survey;
+        let mut gaps = Vec::new();
+        for (some, count) in
+            [(gaps_of_losses, demands_sound || !gates.is_empty()), (gaps_of_outages, demands_sound)]
+        {
+            warnings.extend(some.iter().map(|gap| gap.what.clone()));
+            gaps.extend(some.into_iter().filter(|_| count));
+        }
         let limits = || SearchLimits { states, ..SearchLimits::default() };
         let jobs = Vec::from_iter(questions.into_iter().map(|question| Job {
             question,
@@ -115,6 +128,8 @@ impl Findings {
             caps_min_isr,
             knows_rules,
             warnings,
+            gaps,
+            waivers,
             gates,
             demands_sound,
         }
@@ -160,6 +175,11 @@ impl Findings {
     /// The worst verdict of `--sound`, if that is given.
     pub(super) fn soundness(&self) -> Option<Survival> {
         self.each.iter().map(Finding::soundness).max().filter(|_| self.demands_sound)
+    }
+
+    pub(super) fn judgement(&self) -> Judgement {
+        let met = Met { verdicts: &self.verdicts(), soundness: self.soundness() };
+        self.waivers.judge(met.loses(), met.gaps().chain(self.gaps.iter().cloned()))
     }
 
     /// The worst that the faults of each gate can do.

@@ -1,7 +1,9 @@
 //! What a CI job demands of the settings, and whether they meet it.
 
+use std::collections::BTreeSet;
+
 use kraft_durability::Doubt;
-use kraft_output::{Failure, counted};
+use kraft_output::{Gap, counted};
 
 /// No loss may follow from so many of these.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -83,28 +85,50 @@ pub(super) fn reason(doubt: Doubt) -> &'static str {
     }
 }
 
-/// The exit code for the worst that the gates have met. `soundness` is the verdict of `--sound`.
-pub(super) fn conclude(
-    verdicts: &[(Gate, Survival)],
-    soundness: Option<Survival>,
-) -> Result<(), Failure> {
-    let of_gates = verdicts
-        .iter()
-        .map(|&(gate, survival)| (survival, format!("{} can lose a record", gate.words())));
-    let of_sound = soundness.map(|survival| (survival, "the settings are sound".to_owned()));
-    match of_gates.chain(of_sound).max() {
-        Some((Survival::Loses, _)) => Err(Failure::Violation),
-        Some((Survival::Unknown(doubt), question)) => {
-            let failure = Failure::new(format!("cannot tell whether {question}"));
-            Err(failure.because(reason(doubt)).next(match doubt {
-                Doubt::OutOfStates => "raise --states, or ask for less",
-                Doubt::Disagreement => "report this as a bug of kraft, with these settings",
-                Doubt::UnknownRack => "run the command again when that broker is back",
-                Doubt::UnknownMove => {
-                    "ask with the permission Describe for the cluster, while a controller is active"
-                }
-            }))
-        }
-        _ => Ok(()),
+/// What the gates have met. `soundness` is the verdict of `--sound`.
+pub(super) struct Met<'a> {
+    pub verdicts: &'a [(Gate, Survival)],
+    pub soundness: Option<Survival>,
+}
+
+impl Met<'_> {
+    fn all(&self) -> impl Iterator<Item = Survival> {
+        self.verdicts.iter().map(|(_, survival)| *survival).chain(self.soundness)
     }
+
+    pub(super) fn loses(&self) -> bool {
+        self.all().any(|survival| survival == Survival::Loses)
+    }
+
+    pub(super) fn gaps(&self) -> impl Iterator<Item = Gap> {
+        let doubts = self.all().filter_map(|survival| match survival {
+            Survival::Unknown(doubt) => Some(doubt),
+            Survival::NoLoss | Survival::Loses => None,
+        });
+        BTreeSet::from_iter(doubts).into_iter().map(gap)
+    }
+
+    /// Begins the report of a check that is not judged.
+    pub(super) fn question(&self) -> String {
+        let worst = self.verdicts.iter().max_by_key(|(_, survival)| *survival);
+        match worst.filter(|(_, survival)| Some(*survival) >= self.soundness) {
+            Some((gate, _)) => format!("cannot tell whether {} can lose a record", gate.words()),
+            None => "cannot tell whether the settings are sound".to_owned(),
+        }
+    }
+}
+
+fn gap(doubt: Doubt) -> Gap {
+    let (name, next) = match doubt {
+        Doubt::OutOfStates => ("states", "raise --states, or ask for less"),
+        Doubt::Disagreement => {
+            ("disagreement", "report this as a bug of kraft, with these settings")
+        }
+        Doubt::UnknownRack => ("racks", "run the command again when that broker is back"),
+        Doubt::UnknownMove => (
+            "moves",
+            "ask with the permission Describe for the cluster, while a controller is active",
+        ),
+    };
+    Gap::new(name, reason(doubt)).next(next)
 }

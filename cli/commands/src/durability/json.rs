@@ -5,6 +5,7 @@ use kraft_check::durability::{
     StoryStep, Tolerance, is_proved,
 };
 use kraft_durability::InternalTopic;
+use kraft_output::Judgement;
 use serde_json::{Value, json};
 
 use super::findings::{Finding, Findings, Told};
@@ -13,7 +14,13 @@ use super::{advice, text};
 
 pub(super) fn answers(findings: &Findings) -> Value {
     let answers = findings.each.iter().map(|finding| answer(findings, finding));
-    let mut all = document(&findings.gates, &findings.warnings, "answers", answers.collect());
+    let mut all = document(
+        &findings.gates,
+        &findings.judgement(),
+        &findings.warnings,
+        "answers",
+        answers.collect(),
+    );
     let quorum = &findings.quorum;
     all["bounds"] = json!(BOUNDS);
     all["internal_topics"] = findings.internal_topics.iter().map(internal_topic).collect();
@@ -27,9 +34,17 @@ pub(super) fn answers(findings: &Findings) -> Value {
 }
 
 /// The fields that each output has, and one more.
-pub(super) fn document(gates: &[Gate], warnings: &[String], key: &str, value: Value) -> Value {
+pub(super) fn document(
+    gates: &[Gate],
+    judgement: &Judgement,
+    warnings: &[String],
+    key: &str,
+    value: Value,
+) -> Value {
     let mut all =
         json!({ "survive": null, "survive_data_loss": null, "warnings": warnings, key: value });
+    all["verdict"] = json!(judgement.verdict());
+    all["gaps"] = json!(judgement.gaps());
     for gate in gates {
         match gate {
             Gate::DataLosses(count) => all["survive_data_loss"] = json!(count),

@@ -19,7 +19,7 @@ use kraft_durability::{Assumptions, Cluster, Outage, Survey};
 use kraft_local::target::Target;
 use kraft_model::limits::MAX_REPLICAS;
 use kraft_model::replica::Acks;
-use kraft_output::{Context, Failure, OutputArgs};
+use kraft_output::{Context, Failure, OutputArgs, Waivers};
 
 use crate::produce::AcksArg;
 use findings::Findings;
@@ -106,6 +106,8 @@ pub struct DurabilityArgs {
     #[arg(long, value_name = "FILE")]
     report_html: Option<PathBuf>,
     #[command(flatten)]
+    waivers: Waivers,
+    #[command(flatten)]
     target: Target,
     #[command(flatten)]
     output: OutputArgs,
@@ -136,7 +138,8 @@ pub fn run(args: &DurabilityArgs) -> Result<(), Failure> {
     if args.sound || !gates.is_empty() {
         survey.check_writable()?;
     }
-    let mut findings = Findings::search(survey, args.states as usize, gates, args.sound);
+    let mut findings =
+        Findings::search(survey, args.states as usize, gates, args.sound, args.waivers.clone());
     // The stories are played on temporary clusters.
     kraft_admin::protection::lift();
     let played = if args.demonstrate { block_on(findings.demonstrate()) } else { Ok(()) };
@@ -157,7 +160,7 @@ fn ask_about_today(
     let outage = block_on(async {
         Outage::of(&client, &read_cluster(args, &client, assumed).await?, &args.without).await
     })?;
-    let today = Today { outage, gates };
+    let today = Today::new(outage, gates, args.waivers.clone());
     let document = today.json();
     let written = write_reports(args, &document, &|| today.junit(), &|| today.html());
     let shown = args.output.answer(&document, |_| today.text());
@@ -224,7 +227,8 @@ fn write_reports(
 
 /// The exit code.
 fn conclude(findings: &Findings) -> Result<(), Failure> {
-    gate::conclude(&findings.verdicts(), findings.soundness())?;
+    let met = gate::Met { verdicts: &findings.verdicts(), soundness: findings.soundness() };
+    findings.judgement().conclude(&met.question())?;
     let mut demonstrations = findings.each.iter().flat_map(|finding| &finding.demonstration);
     match demonstrations.find_map(|(_, played)| played.end.as_ref().err()) {
         Some(why) => Err(Failure::new("a story cannot be played").because(why)),

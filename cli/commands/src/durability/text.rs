@@ -169,6 +169,7 @@ pub(super) fn facts(findings: &Findings, finding: &Finding) -> Vec<Fact> {
     }
     add("writes", availability(findings, finding));
     facts.extend(advice::facts(findings, finding));
+    // Still true: these only explain settings whose effect the answer has.
     facts.extend(warnings(findings, settings).map(|text| Fact::new("warning", text.to_owned())));
     facts
 }
@@ -312,6 +313,7 @@ pub(super) fn closing_facts(findings: &Findings) -> Vec<Fact> {
         Fact::new("rules", rules(first.question.settings.rules, findings.knows_rules))
     }));
     facts.push(Fact::new("bounds", BOUNDS.to_owned()));
+    // Still true: those that could turn a pass are also gaps of the judgement.
     facts.extend(findings.warnings.iter().map(|warning| Fact::new("warning", visible(warning))));
     facts
 }
@@ -355,7 +357,7 @@ pub(super) fn verdicts(findings: &Findings) -> Vec<Fact> {
             Survival::Loses => Fact::new("FAILED", format!("the settings{of} are not sound")),
         }
     }));
-    facts
+    Fact::without_unearned_passes(facts, &findings.judgement())
 }
 
 /// `topics` are those with this survival, and `limits` those of a pass.

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use kraft_admin::placement::named;
 use kraft_durability::{Doubt, Effect, Outage, PartitionOutage};
 use kraft_model::collect::CollectByInsert;
-use kraft_output::{Failure, counted, list, visible};
+use kraft_output::{Failure, Judgement, Waivers, counted, list, visible};
 use serde_json::{Value, json};
 
 use super::files;
-use super::gate::{self, Fewest, Gate, Survival};
+use super::gate::{self, Fewest, Gate, Met, Survival};
 use super::text;
 use super::words::{Fact, lines, tolerance};
 use crate::html;
@@ -17,23 +17,37 @@ use crate::junit::{Body, Suite};
 
 /// A longer list of topics ends with the number of the others. The JSON has all.
 const NAMED_TOPICS: usize = 20;
-const BOUNDS: &str = "only the topics that this client may describe. A broken link between two nodes shows only when a write fails to cross it";
+const BOUNDS: &str = "only the topics that this client may describe. A broken link shows only if replicas fetch across it, and only after some seconds";
 
 pub(super) struct Today {
-    pub outage: Outage,
-    pub gates: Vec<Gate>,
+    outage: Outage,
+    gates: Vec<Gate>,
+    waivers: Waivers,
 }
 
 impl Today {
+    /// What the user has waived is only a warning.
+    pub(super) fn new(mut outage: Outage, gates: Vec<Gate>, waivers: Waivers) -> Today {
+        let waived = outage.unknowns.extract_if(.., |gap| waivers.covers(gap.name));
+        outage
+            .warnings
+            .extend(waived.chain(outage.gaps_of_losses.iter().cloned()).map(|gap| gap.what));
+        Today { outage, gates, waivers }
+    }
+
+    fn judgement(&self) -> Judgement {
+        let met = Met { verdicts: &self.verdicts(), soundness: None };
+        let of_losses = self.outage.gaps_of_losses.iter().filter(|_| !self.gates.is_empty());
+        let gaps = self.outage.unknowns.iter().chain(of_losses).cloned().chain(met.gaps());
+        self.waivers.judge(self.outage.does_harm() || met.loses(), gaps)
+    }
+
     pub(super) fn conclude(&self) -> Result<(), Failure> {
-        let gates = gate::conclude(&self.verdicts(), None);
-        match self.outage.unknowns.first() {
-            _ if self.outage.does_harm() => Err(Failure::Violation),
-            Some(why) if gates.is_ok() => Err(Failure::new("cannot tell whether writes go on")
-                .because(why)
-                .next("fix that, then run the command again; 'kraft health' says more about the nodes")),
-            _ => gates,
-        }
+        let question = match self.outage.unknowns.is_empty() {
+            true => Met { verdicts: &self.verdicts(), soundness: None }.question(),
+            false => "cannot tell whether writes go on".to_owned(),
+        };
+        self.judgement().conclude(&question)
     }
 
     pub(super) fn text(&self) -> String {
@@ -68,13 +82,13 @@ impl Today {
             "checked_partitions": partitions.len(),
             "partitions": Vec::from_iter(affected),
             "quorum": quorum,
-            "unknown": unknowns,
+            "unknown": Vec::from_iter(unknowns.iter().map(|gap| &gap.what)),
             "rules": super::json::rules(*rules),
             "fewest_data_losses": self.asked().map(|partition| partition.minimum.data_losses).min(),
             "fewest_faults": self.asked().map(|partition| partition.minimum.faults).min(),
             "survives": worst.and_then(Survival::known),
         });
-        super::json::document(&self.gates, warnings, "now", now)
+        super::json::document(&self.gates, &self.judgement(), warnings, "now", now)
     }
 
     /// A test case for each topic, and one for the quorum.
@@ -111,13 +125,11 @@ impl Today {
         let (message, text) = (self.quorum_line(), warnings);
         let body = match &self.outage.quorum {
             Some(quorum) if !quorum.stays() => Body::Failure { message, text },
-            _ if !self.outage.unknowns.is_empty() => {
-                Body::Error { message: self.outage.unknowns.join("; "), text }
-            }
             Some(_) => Body::Output(format!("{message}\n{text}")),
             None => Body::Skipped { message },
         };
         suite.add("controllers and brokers", 0.0, body);
+        suite.add_gaps(&self.judgement());
         suite.document()
     }
 
@@ -201,12 +213,14 @@ impl Today {
                 weakest.map(|partition| &partition.name.0).collect_by_insert::<BTreeSet<&_>>();
             facts.push(text::verdict(gate, worst, &topics, "from the current ISRs"));
         }
-        facts
+        Fact::without_unearned_passes(facts, &self.judgement())
     }
 
     fn warnings(&self) -> Vec<Fact> {
+        // Still true: those that could turn a pass are gaps, or the user has waived them.
         let warnings = self.outage.warnings.iter().map(|text| Fact::new("warning", visible(text)));
-        let unknowns = self.outage.unknowns.iter().map(|text| Fact::new("unknown", visible(text)));
+        let unknowns =
+            self.outage.unknowns.iter().map(|gap| Fact::new("unknown", visible(&gap.what)));
         warnings.chain(unknowns).collect()
     }
 

@@ -1,7 +1,8 @@
 //! The labelled lines and the phrases that all parts of the output share.
 
+use kraft_output::{Judgement, counted, visible};
+
 use kraft_check::durability::Settings;
-use kraft_output::counted;
 
 /// A line that begins with a word such as "writes".
 pub(super) struct Fact {
@@ -10,6 +11,17 @@ pub(super) struct Fact {
 }
 
 impl Fact {
+    /// A gate has not passed while the check has a gap.
+    pub(super) fn without_unearned_passes(facts: Vec<Fact>, judgement: &Judgement) -> Vec<Fact> {
+        let Some(gap) = judgement.gaps().first() else { return facts };
+        let unknown =
+            || Fact::new("unknown", visible(&format!("whether a gate passes: {}", gap.what)));
+        facts
+            .into_iter()
+            .map(|fact| if fact.label == "passed" { unknown() } else { fact })
+            .collect()
+    }
+
     pub(super) fn new(label: &'static str, text: String) -> Fact {
         Fact { label, text }
     }

@@ -70,7 +70,7 @@ async fn recover(args: &HealArgs, cluster: &Cluster) -> Result<(), Failure> {
         let report = report.allowing_loss(allows_loss);
         // A reader that has gone must not end the checks.
         drop(line(&report.text()));
-        report.outcome()?;
+        report.conclude(&args.verdict.waivers)?;
         if !args.all && !allows_loss {
             settle(args, cluster).await?;
         }
@@ -92,5 +92,6 @@ fn judge(verdict: &VerdictArgs, dir: &Path) -> Result<(), Failure> {
     }
     let found = verdict.report(dir, false)?;
     let printed = line(report::text(&found).trim_end());
-    verdict.conclude(&found, Schedule::load(dir).as_ref(), None).and(printed)
+    // This ends one test of many, which need not have a client.
+    verdict.conclude(&found, Schedule::load(dir).as_ref(), Vec::new()).and(printed)
 }

@@ -10,7 +10,7 @@ use kraft_admin::block_on;
 use kraft_client::{Acks, Producer, ProducerConfig};
 use kraft_formats::records::{LineForm, Purpose, RecordReader, Syntax};
 use kraft_local::target::{Action, Target};
-use kraft_output::{Context, Failure, notice, stdout_is_terminal};
+use kraft_output::{Context, Failure, notice, stdout_is_terminal, warn};
 use kraft_records::Codec;
 use kraft_transfer::writing::{self, Source, cannot_produce};
 
@@ -146,12 +146,14 @@ impl ProduceArgs {
     fn source(&self) -> Result<Source, Failure> {
         if let Some(count) = self.schemas.generate {
             if self.form.tombstones || self.form.raw {
-                notice("warning: --tombstones and --raw have no effect with --generate");
+                // Still true: the command does all that it would do without this option or key.
+                warn("--tombstones and --raw have no effect with --generate");
             }
             return Ok(Source::Generated(count));
         }
         if self.schemas.key_schema.is_some() && !(self.json || self.csv || self.form.has_keys()) {
-            notice("warning: --key-schema has no effect without --key or --key-separator");
+            // Still true: the command does all that it would do without this option or key.
+            warn("--key-schema has no effect without --key or --key-separator");
         }
         let file = self.file.as_deref().filter(|path| path.as_os_str() != "-");
         let reader =

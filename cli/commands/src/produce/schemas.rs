@@ -2,7 +2,7 @@
 
 use kraft_admin::registry::SchemaFile;
 use kraft_local::target::Target;
-use kraft_output::{Failure, notice};
+use kraft_output::{Failure, warn};
 use kraft_transfer::writing::Encoder;
 
 use crate::schemas::{IncludeArgs, RegistryArgs};
@@ -10,7 +10,7 @@ use crate::schemas::{IncludeArgs, RegistryArgs};
 #[derive(Debug, clap::Args)]
 pub(super) struct SchemaArgs {
     /// Each value is plain JSON, in one line or several, and is written with this schema: a subject's latest one, or a file, which is registered
-    /// as TOPIC-value. The registry is that of --schema-registry, of SCHEMA_REGISTRY_URL, or the local cluster's
+    /// as TOPIC-value. The registry is that of --schema-registry, the local cluster's, or that of SCHEMA_REGISTRY_URL
     #[arg(long, value_name = "FILE|SUBJECT")]
     pub schema: Option<String>,
     /// As --schema, but for the keys. A file is registered as TOPIC-key
@@ -35,20 +35,24 @@ impl SchemaArgs {
     pub(super) async fn encoder(&self, topic: &str, target: &Target) -> Result<Encoder, Failure> {
         let sources = Vec::from_iter(self.schema.iter().chain(&self.key_schema));
         if sources.is_empty() && self.registry.schema_registry.is_some() {
-            notice("warning: --schema-registry has no effect without --schema or --key-schema");
+            // Still true: the command does all that it would do without this option or key.
+            warn("--schema-registry has no effect without --schema or --key-schema");
         }
         if !self.includes.include.is_empty()
             && !sources.iter().any(|source| SchemaFile::is_named(source))
         {
-            notice("warning: --include has no effect unless --schema or --key-schema names a file");
+            // Still true: the command does all that it would do without this option or key.
+            warn("--include has no effect unless --schema or --key-schema names a file");
         }
         let files = &mut self.includes.files()?;
         let mut encoder = Encoder::new(self.seed);
         if let Some(source) = &self.key_schema {
-            encoder.set_key_schema(&self.registry.any(target)?, files, topic, source).await?;
+            encoder
+                .set_key_schema(&self.registry.for_writing(target)?, files, topic, source)
+                .await?;
         }
         if let Some(source) = &self.schema {
-            let registry = self.registry.any(target)?;
+            let registry = self.registry.for_writing(target)?;
             encoder.set_value_schema(&registry, files, topic, source, self.message.clone()).await?;
         }
         Ok(encoder)

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kraft_output::{duration, grouped, list, table, visible};
+use kraft_output::{Judgement, duration, grouped, list, table, visible};
 use kraft_verdict::{Finding, Kind, Level, Report};
 
-use crate::xml::escaped;
+use crate::junit::{Body, Suite};
 
 /// The text has so many clients, and findings of one kind. JSON has all.
 const SHOWN: usize = 20;
@@ -89,29 +89,17 @@ pub(crate) fn finding(it: &Finding) -> String {
 }
 
 /// A case for each finding, and a passed one for each kind without any.
-pub(super) fn junit(report: &Report, error: Option<&str>) -> String {
-    let case = |name: &str, body: &str| {
-        format!(
-            "  <testcase classname=\"kraft.report\" name=\"{}\">{body}</testcase>\n",
-            escaped(name)
-        )
-    };
-    let found = report.findings.iter().map(|it| match (it.level, escaped(&finding(it))) {
-        (Level::Note, text) => case(&subject(it), &format!("<system-out>{text}</system-out>")),
-        (_, text) => case(
-            &subject(it),
-            &format!("<failure message=\"{}\">{text}</failure>", escaped(&it.what)),
-        ),
-    });
+pub(super) fn junit(report: &Report, judgement: &Judgement) -> String {
+    let mut suite = Suite::new("report");
+    for found in &report.findings {
+        let body = match found.level {
+            Level::Note => Body::Output(finding(found)),
+            _ => Body::Failure { message: found.what.clone(), text: finding(found) },
+        };
+        suite.add(&subject(found), 0.0, body);
+    }
     let absent = Kind::ALL.iter().filter(|kind| report.findings.iter().all(|it| it.kind != **kind));
-    let failed = error.map(|it| case("run", &format!("<failure message=\"{}\"/>", escaped(it))));
-    let cases: Vec<_> =
-        found.chain(absent.map(|kind| case(kind.name(), ""))).chain(failed).collect();
-    let (tests, failures) =
-        (cases.len(), cases.iter().filter(|it| it.contains("<failure ")).count());
-    format!(
-        "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
-         <testsuite name=\"kraft report\" tests=\"{tests}\" failures=\"{failures}\">\n{}</testsuite>\n",
-        cases.concat()
-    )
+    absent.for_each(|kind| suite.add(kind.name(), 0.0, Body::Empty));
+    suite.add_gaps(judgement);
+    suite.document()
 }

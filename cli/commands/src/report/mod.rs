@@ -9,7 +9,7 @@ use clap::builder::{PossibleValuesParser, TypedValueParser};
 use kraft_local::cluster::ask_report;
 use kraft_local::target::Dir;
 use kraft_local::verify::ALLOW_LOSS;
-use kraft_output::{Context, Failure, OutputArgs};
+use kraft_output::{Context, Failure, Gap, OutputArgs, Waivers};
 use kraft_verdict::{Kind, Level, Report};
 
 pub(crate) use forms::{finding, text};
@@ -37,7 +37,9 @@ pub struct ReportArgs {
 pub(crate) struct VerdictArgs {
     /// End with exit code 3 if the report has a finding, other than a note
     #[arg(long)]
-    strict: bool,
+    pub strict: bool,
+    #[command(flatten)]
+    pub waivers: Waivers,
     /// Treat findings of this kind, such as no-idempotence, as notes, which --strict accepts. With
     /// acknowledged-loss, --verify accepts lost records. Can be given several times
     #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = allowed(), hide_possible_values = true)]
@@ -100,27 +102,28 @@ impl VerdictArgs {
         Ok(report)
     }
 
-    /// Writes the files, and judges. `error` says why the run fails whatever the report has.
+    /// Writes the files, and judges.
     pub(crate) fn conclude(
         &self,
         report: &Report,
         chaos: Option<&Schedule>,
-        error: Option<&str>,
+        gaps: Vec<Gap>,
     ) -> Result<(), Failure> {
+        let judgement = self.waivers.judge(self.strict && accuses(report), gaps);
         let mut json = serde_json::json!(report);
         if let Some(schedule) = chaos {
             json["chaos"] = serde_json::json!(schedule);
         }
-        if let Some(error) = error {
-            json["error"] = error.into();
+        if let Some(gap) = judgement.gaps().first() {
+            json["error"] = gap.what.as_str().into();
         }
         let json = format!("{json:#}\n");
         for (path, text) in
-            [(&self.report_json, json), (&self.report_junit, forms::junit(report, error))]
+            [(&self.report_json, json), (&self.report_junit, forms::junit(report, &judgement))]
         {
             path.iter().try_for_each(|path| write_file(path, &text))?;
         }
-        if self.strict && accuses(report) { Err(Failure::Violation) } else { Ok(()) }
+        judgement.conclude("nothing was tested")
     }
 }
 
@@ -129,6 +132,11 @@ pub(crate) fn write_file(path: &Path, text: &str) -> Result<(), Failure> {
     let made = path.parent().map_or(Ok(()), std::fs::create_dir_all);
     made.and_then(|()| std::fs::write(path, text))
         .doing(|| format!("cannot write '{}'", path.display()))
+}
+
+/// A report without a client has no finding, which shows nothing.
+pub(crate) fn without_clients(report: &Report) -> Option<Gap> {
+    report.clients.is_empty().then(|| Gap::new("clients", "no client has produced or fetched"))
 }
 
 pub(crate) fn accuses(report: &Report) -> bool {
@@ -142,5 +150,6 @@ pub fn run(args: &ReportArgs) -> Result<(), Failure> {
     let faults =
         chaos.as_ref().map(|it| format!("\n{}", it.text(accuses(&report)))).unwrap_or_default();
     let printed = args.output.answer(&report, |report| text(report) + &faults);
-    args.verdict.conclude(&report, chaos.as_ref(), None).and(printed)
+    let gaps = Vec::from_iter(without_clients(&report).filter(|_| args.verdict.strict));
+    args.verdict.conclude(&report, chaos.as_ref(), gaps).and(printed)
 }

@@ -6,7 +6,7 @@ use std::thread;
 
 use kraft_admin::block_on;
 use kraft_docker::{ClusterOptions, DockerApi, NewCluster, Options, Purpose};
-use kraft_output::{Failure, notice};
+use kraft_output::{Failure, Gap};
 use kraft_verdict::Report;
 
 use super::{LAST_REQUESTS, RunArgs, both, conclude, execute, passed_on, to_run};
@@ -36,9 +36,10 @@ pub(super) async fn run(args: &RunArgs, program: &Path) -> Result<(), Failure> {
     docker.offer_to(&mut command);
     let mut outcome = passed_on(execute(&mut command).await?);
     if !docker.has_stood_in() {
-        notice(
-            "warning: the command has started no container that kraft stands in for. Does it use DOCKER_HOST?",
-        );
+        let gap = Gap::new("stand-ins", "the command has started no container that kraft stands in for")
+            .next("let it use DOCKER_HOST, which tc.host or docker.host in ~/.testcontainers.properties can override");
+        outcome =
+            both(outcome, args.verdict.waivers.require([gap], "nothing was tested with kraft"));
     } else if args.is_reported() {
         tokio::time::sleep(LAST_REQUESTS).await;
     }

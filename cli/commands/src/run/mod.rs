@@ -15,7 +15,7 @@ use kraft_local::cluster::{
 };
 use kraft_local::target::{BOOTSTRAP_VARIABLES, REMOTE_VARIABLES};
 use kraft_local::verify::{ClusterRef, verify};
-use kraft_output::{Context, Failure, counted, notice};
+use kraft_output::{Context, Failure, Gap, command, counted, notice};
 use kraft_storage::Depth;
 use kraft_transfer::fixture::Selection;
 use kraft_verdict::Report;
@@ -38,8 +38,8 @@ const NOT_FOUND: u8 = 127;
 ///
 /// The cluster has three combined nodes, if nothing else is asked for. The command finds the
 /// brokers in KAFKA_BOOTSTRAP_SERVERS, SPRING_KAFKA_BOOTSTRAP_SERVERS, BOOTSTRAP_SERVERS and
-/// KAFKA_BROKERS. SCHEMA_REGISTRY_URL and SPRING_KAFKA_PROPERTIES_SCHEMA_REGISTRY_URL name the schema registry, unless one of
-/// them is set already. KRAFT_DIR is set too, so that it can break the cluster: 'kraft kill 1'. The exit
+/// KAFKA_BROKERS. SCHEMA_REGISTRY_URL and SPRING_KAFKA_PROPERTIES_SCHEMA_REGISTRY_URL name its schema registry.
+/// KRAFT_DIR is set too, so that it can break the cluster: 'kraft kill 1'. The exit
 /// code is that of the command. Nothing is left of the cluster, even after kill -9.
 #[derive(Clone, Debug, clap::Args)]
 pub struct RunArgs {
@@ -62,7 +62,7 @@ pub struct RunArgs {
     /// The seed for the order of the faults [default: a random one]
     #[arg(long, value_name = "N", requires = "chaos")]
     seed: Option<u64>,
-    /// End with exit code 1 if no client has produced or fetched. Includes --report
+    /// End with exit code 1 if no client has produced or fetched, as --strict and --chaos do. Includes --report
     #[arg(long)]
     require_client: bool,
     #[command(flatten)]
@@ -102,8 +102,9 @@ pub fn run(args: &RunArgs) -> Result<(), Failure> {
         let cluster = Ephemeral::start(&program, new, args.keep).await?;
         let outcome = run_with(&cluster, args).await;
         if args.keep {
-            let dir = kraft_local::quoting::quoted_path(&cluster.dir);
-            notice(&format!("the cluster is in {dir}: 'kraft up --dir {dir}' starts it again"));
+            let (dir, up) =
+                (cluster.dir.display(), command!("kraft up --dir {}", cluster.dir.display()));
+            notice(&format!("the cluster is in {dir}: {up:#} starts it again"));
         }
         outcome.and(cluster.end())
     })
@@ -184,20 +185,18 @@ fn conclude(
     if let Some(schedule) = chaos {
         notice(&format!("\n{}", schedule.text(has_failed || report::accuses(report)).trim_end()));
     }
-    const NOTHING: &str = "no client has produced or fetched, so nothing was tested";
-    let error = (args.require_client && report.clients.is_empty()).then_some(NOTHING);
-    let concluded = args.verdict.conclude(report, chaos, error);
-    if report.clients.is_empty() {
-        if args.require_client {
-            return concluded.and(Err(Failure::new(NOTHING).next(if args.docker_api {
-                "let the command start Kafka with the engine in DOCKER_HOST"
-            } else {
-                "let the command find the brokers in KAFKA_BOOTSTRAP_SERVERS"
-            })));
-        }
-        notice(&format!("\nwarning: {NOTHING}. --require-client makes this a failure"));
-    }
-    concluded
+    let needs_client = args.require_client || args.chaos || args.verdict.strict;
+    let clients = report::without_clients(report).filter(|_| needs_client).map(|gap| {
+        gap.next(match args.docker_api {
+            true => "let the command start Kafka with the engine in DOCKER_HOST",
+            false => "let the command find the brokers in KAFKA_BOOTSTRAP_SERVERS",
+        })
+    });
+    let faults = chaos.filter(|schedule| schedule.faults == 0).map(|_| {
+        Gap::new("faults", "the command has ended before the first fault")
+            .next("let its clients work for longer")
+    });
+    args.verdict.conclude(report, chaos, clients.into_iter().chain(faults).collect())
 }
 
 async fn save(cluster: &Ephemeral, file: &Path) -> Result<String, Failure> {
@@ -214,9 +213,9 @@ async fn save(cluster: &Ephemeral, file: &Path) -> Result<String, Failure> {
     )
     .await?;
     Ok(format!(
-        "saved {}: 'kraft run --fixture {} -- bash' starts from there",
+        "saved {}: {:#} starts from there",
         counted(saved.topics.len(), "topic"),
-        file.display()
+        command!("kraft run --fixture {} -- bash", file.display())
     ))
 }
 
@@ -277,7 +276,7 @@ async fn judge(cluster: &Ephemeral, args: &RunArgs) -> Result<(), Failure> {
     let report = verify(local, Depth::Headers).await?;
     let report = report.allowing_loss(args.verdict.allows_loss());
     notice(&report.text());
-    report.outcome()
+    report.conclude(&args.verdict.waivers)
 }
 
 /// The command's exit code. After a signal it is 128 and the signal's number, as in a shell.

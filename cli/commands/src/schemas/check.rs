@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use kraft_admin::registry::{
     Compatibility, Registry, Schema, SchemaFile, SchemaFiles, shown, topic_subject,
 };
-use kraft_output::{Failure, OutputArgs, counted, notice, visible};
+use kraft_output::{Failure, Gap, OutputArgs, Waivers, counted, visible, warn};
 use kraft_schemas::{Format, Level, Policy};
 use serde::Serialize;
 
@@ -33,6 +33,8 @@ pub(super) struct CheckArgs {
     /// A subject without an earlier version is a failure, with the exit code 3
     #[arg(long)]
     require_subject: bool,
+    #[command(flatten)]
+    waivers: Waivers,
     #[command(flatten)]
     tree: TreeArgs,
 }
@@ -81,51 +83,60 @@ impl CheckArgs {
             let needed = self.against.is_empty().then(&registry);
             needed.transpose().map_err(|failure| failure.next(&advice))
         };
-        let is_compatible = if self.file.is_dir() {
-            let checked = self.check_tree(registry()?).await?;
-            output.answer(&checked, tree_text)?;
-            checked.compatible
+        let mut gaps = Vec::new();
+        let (is_compatible, shown) = if self.file.is_dir() {
+            let checked = self.check_tree(registry()?, &mut gaps).await?;
+            (checked.compatible, output.answer(&checked, tree_text))
         } else {
-            let checked = self.check_file(registry).await?;
-            output.answer(&checked, file_text)?;
-            checked.compatible
+            let checked = self.check_file(registry, &mut gaps).await?;
+            (checked.compatible, output.answer(&checked, file_text))
         };
-        if is_compatible { Ok(()) } else { Err(Failure::Violation) }
+        self.waivers
+            .judge(!is_compatible, gaps)
+            .conclude("cannot tell whether the change is compatible")
+            .and(shown)
     }
 
     async fn check_file(
         &self,
         registry: impl Fn() -> Result<Option<Registry>, Failure>,
+        gaps: &mut Vec<Gap>,
     ) -> Result<Checked, Failure> {
         let mut files = self.tree.for_single_files()?;
         let new = files.read(&self.file)?;
         self.warn_of_idle_policy([&new]);
         let subject = self.subject.clone().unwrap_or_else(|| topic_subject(&self.file));
-        let history = match registry()? {
-            Some(registry) => {
-                let history = self.history_in(&registry, &subject).await?;
-                if history.is_empty {
-                    registry.warn_of_similar_subject(&subject).await;
+        let history =
+            match registry()? {
+                Some(registry) => {
+                    let history = self.history_in(&registry, &subject).await?;
+                    if history.is_empty {
+                        let similar = registry.similar_subjects(&[&subject]).await.pop();
+                        let what = similar
+                            .unwrap_or_else(|| format!("the registry has no subject '{subject}'"));
+                        gaps.push(new_subject(what).next(
+                            "name the subject with --subject; 'kraft schemas list' shows them",
+                        ));
+                    }
+                    history
                 }
-                history
-            }
-            None => {
-                let relevant = self.level.unwrap_or_default().relevant(&self.against);
-                let earlier: Vec<_> = relevant
-                    .iter()
-                    .map(|path| self.read_earlier(path, &files, SchemaFiles::read))
-                    .collect::<Result<_, _>>()?;
-                History { is_empty: false, ..self.history_of(earlier.iter().collect()) }
-            }
-        };
-        if history.is_empty && self.subject.is_none() && !self.require_subject {
-            return Err(Failure::new(format!("the registry has no subject '{subject}'"))
-                .next("name the subject with --subject; it may be a new one, or one that 'kraft schemas list' shows"));
-        }
+                None => {
+                    let relevant = self.level.unwrap_or_default().relevant(&self.against);
+                    let earlier: Vec<_> = relevant
+                        .iter()
+                        .map(|path| self.read_earlier(path, &files, SchemaFiles::read))
+                        .collect::<Result<_, _>>()?;
+                    History { is_empty: false, ..self.history_of(earlier.iter().collect()) }
+                }
+            };
         self.compare(&new, &subject, history)
     }
 
-    async fn check_tree(&self, registry: Option<Registry>) -> Result<CheckedTree, Failure> {
+    async fn check_tree(
+        &self,
+        registry: Option<Registry>,
+        gaps: &mut Vec<Gap>,
+    ) -> Result<CheckedTree, Failure> {
         if self.subject.is_some() {
             return Err(Failure::usage("--subject is for one file, and not for a directory")
                 .next("choose the subjects with --subject-names"));
@@ -138,14 +149,6 @@ impl CheckArgs {
             .iter()
             .map(|dir| self.read_earlier(dir, &files, |old, dir| self.tree.read(old, dir)))
             .collect::<Result<_, _>>()?;
-        for (subject, file) in earlier.last().into_iter().flat_map(|last| &last.by_subject) {
-            if !tree.by_subject.contains_key(subject) {
-                notice(&visible(&format!(
-                    "warning: no new file has the subject '{subject}' of '{}'",
-                    shown(file.path())
-                )));
-            }
-        }
         let mut schemas = Vec::new();
         for (subject, file) in &tree.by_subject {
             let history = match &registry {
@@ -160,6 +163,24 @@ impl CheckArgs {
                 subject: subject.clone(),
                 result,
             });
+        }
+        // A directory may get new subjects. But they may also be old ones under other names.
+        let new =
+            Vec::from_iter(schemas.iter().filter(|it| it.result.new).map(|it| it.subject.as_str()));
+        if let Some(first) = new.first() {
+            let mut old = earlier.last().into_iter().flat_map(|last| last.by_subject.keys());
+            let gone = old.find(|subject| !tree.by_subject.contains_key(*subject));
+            gaps.extend(gone.map(|gone| {
+                new_subject(format!("the subject '{gone}' is gone, and '{first}' is new"))
+            }));
+            if new.len() == schemas.len() {
+                gaps.push(
+                    new_subject("no schema has an earlier version".to_owned())
+                        .next("check --subject-names"),
+                );
+            } else if let Some(registry) = &registry {
+                gaps.extend(registry.similar_subjects(&new).await.into_iter().map(new_subject));
+            }
         }
         Ok(CheckedTree { compatible: schemas.iter().all(|file| file.result.compatible), schemas })
     }
@@ -179,11 +200,12 @@ impl CheckArgs {
         let earlier = read(&mut files, path)?;
         let shared = &files.used() & &new.used();
         if let Some(first) = shared.first().filter(|_| path != self.file) {
-            notice(&visible(&format!(
-                "warning: both versions import the same {}, such as '{}', so a change there is not compared",
+            // Still true: both versions are compared with the imports that they have.
+            warn(format!(
+                "both versions import the same {}, such as '{}', so a change there is not compared",
                 counted(shared.len(), "file"),
                 shown(first)
-            )));
+            ));
         }
         Ok(earlier)
     }
@@ -192,7 +214,8 @@ impl CheckArgs {
         if self.policy.is_some()
             && files.into_iter().all(|file| file.schema.format() != Format::Json)
         {
-            notice("warning: --policy has no effect, because it is only for JSON Schema");
+            // Still true: the command does all that it would do without this option or key.
+            warn("--policy has no effect, because it is only for JSON Schema");
         }
     }
 
@@ -215,10 +238,8 @@ impl CheckArgs {
         let compatibility = self.compatibility(match registry.compatibility(subject).await {
             // A user who names the level may lack the permission to read settings.
             Err(failure) if self.level.is_some() => {
-                notice(&visible(&format!(
-                    "warning: the settings of '{subject}' are not used: {}",
-                    failure.reason()
-                )));
+                // Still true: the level is the user's, and the default policy is the strictest.
+                warn(format!("the settings of '{subject}' are not used: {}", failure.reason()));
                 Compatibility::default()
             }
             settings => settings?,
@@ -262,6 +283,10 @@ impl CheckArgs {
     }
 }
 
+fn new_subject(what: String) -> Gap {
+    Gap::new("new-subject", what)
+}
+
 /// The directory that lies to the `old` schema as `include` does to the `new` one: `old/lib` for `new/lib`.
 fn earlier_include(include: &Path, new: &Path, old: &Path) -> Option<PathBuf> {
     let [include, new, old] =
@@ -275,11 +300,12 @@ fn earlier_include(include: &Path, new: &Path, old: &Path) -> Option<PathBuf> {
         .filter(|dir| dir.is_dir())
 }
 
-fn file_text(Checked { compatible, level, checked, problems, .. }: &Checked) -> String {
+fn file_text(Checked { compatible, level, new, checked, problems, .. }: &Checked) -> String {
     match (compatible, checked.is_empty()) {
-        (true, true) => format!(
-            "compatible: there is no earlier version that {level} would compare it with. If you expect one, check the subject's name"
-        ),
+        (true, _) if *new => "not compared: there is no earlier version".to_owned(),
+        (true, true) => {
+            format!("compatible: there is no earlier version that {level} would compare it with")
+        }
         (true, false) => visible(&format!("compatible ({level}) with {}", checked.join(", "))),
         (false, _) => problems.iter().fold(format!("not compatible ({level})"), |text, problem| {
             format!("{text}\n  {}", visible(problem))

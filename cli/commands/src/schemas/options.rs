@@ -6,7 +6,7 @@ use kraft_admin::access::keys::REGISTRY_KEY;
 use kraft_admin::registry::{Registry, SchemaFiles, SubjectNames, Tree};
 use kraft_local::cluster::{Cluster, REGISTRY_VARIABLES};
 use kraft_local::target::Target;
-use kraft_output::{Failure, notice};
+use kraft_output::Failure;
 
 pub(super) const VARIABLE: &str = REGISTRY_VARIABLES[0];
 
@@ -19,25 +19,21 @@ pub(crate) struct RegistryArgs {
 }
 
 impl RegistryArgs {
-    /// For records: that of the option, of the local cluster, or of the properties. The variable may belong to other brokers.
+    /// For reading records: that of the option, of the properties, or of the local cluster. The variable may belong to other brokers.
     pub(crate) fn of_records(&self, target: &Target) -> Result<Option<Registry>, Failure> {
         if self.schema_registry.is_some() {
             return self.any(target).map(Some);
         }
-        let local = target.local_registry()?.map(Registry::optional);
-        let Some(urls) = target.property(REGISTRY_KEY)? else { return Ok(local) };
-        let why = if local.is_none() {
-            match target.registry_at(urls) {
-                Ok(registry) => return Ok(Some(registry.optional())),
-                Err(failure) => failure.reason().to_owned(),
-            }
-        } else if local_url(target).as_deref() == Some(urls) {
-            return Ok(local);
-        } else {
-            "the local cluster has its own registry; --schema-registry chooses another".to_owned()
-        };
-        notice(&format!("warning: {REGISTRY_KEY} is not used: {why}"));
-        Ok(local)
+        match target.property(REGISTRY_KEY)? {
+            Some(_) => Ok(Some(self.any(target)?.optional())),
+            None => Ok(target.local_registry()?.map(Registry::optional)),
+        }
+    }
+
+    /// For writing records: the one that their readers take. Only brokers without any get that of the variable.
+    pub(crate) fn for_writing(&self, target: &Target) -> Result<Registry, Failure> {
+        self.of_records(target)?
+            .map_or_else(|| self.any(target), |registry| Ok(registry.required()))
     }
 
     /// That of the option, of `--command-config`, of the variable, or of the local cluster.

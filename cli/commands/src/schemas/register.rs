@@ -39,7 +39,8 @@ impl RegisterArgs {
                     .register(subject, &file)
                     .await?;
                 if entry.id.is_none() {
-                    registry.warn_of_similar_subject(subject).await;
+                    // Still true: the schema is registered under the name that the user has given.
+                    registry.similar_subjects(&[subject]).await.iter().for_each(kraft_output::warn);
                 }
                 let what = format!("register a schema for '{subject}'");
                 registry.identify().await;

@@ -9,7 +9,7 @@ use kraft_admin::requests::{configs, min_isr};
 use kraft_admin::{config_value, typos};
 use kraft_client::{Client, NewTopic, ResourceKind, is_unknown_topic};
 use kraft_local::target::{Action, Target};
-use kraft_output::{Context, Failure, OutputArgs, notice, visible};
+use kraft_output::{Context, Failure, OutputArgs, notice, visible, warn};
 
 use crate::balance::run_plan;
 use crate::moving::MoveArgs;
@@ -139,14 +139,15 @@ impl DeleteArgs {
         let mut seen = std::collections::BTreeSet::new();
         names.retain(|name| seen.insert(name.clone()));
         for name in names.iter().filter(|name| is_internal(name)) {
-            notice(&visible(&format!(
-                "warning: '{name}' has the name of an internal topic, in which brokers or registries keep their state"
-            )));
+            // Still true: the command takes the name as the user has written it.
+            warn(format!(
+                "'{name}' has the name of an internal topic, in which brokers or registries keep their state"
+            ));
         }
         if !self.if_exists {
             let failed = || format!("cannot delete topic '{}'", names.join("', '"));
             let known = client.metadata(None).await.doing(failed)?.topics;
-            names.iter().for_each(|name| typos::warn("topic", name, known.keys()));
+            names.iter().for_each(|name| typos::warn_of("topic", name, known.keys()));
         }
         if self.dry_run {
             check_topic_deletion_enabled(client, "delete topics").await?;
@@ -219,7 +220,8 @@ impl AlterArgs {
             let plan = plans::factor(&survey, topic, factor.into())?;
             let minimum = survey.partition(&(topic.clone(), 0))?.min_isr.to_string();
             if let Some(warning) = survey.system.min_isr_warning(topic, &minimum, factor.into()) {
-                notice(&format!("warning: {warning}"));
+                // Still true: the topic is as the user has asked, and `kraft health` fails for it.
+                warn(warning);
             }
             return run_plan(target, client, &plan, &what, self.moving, output).await;
         }

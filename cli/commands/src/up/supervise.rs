@@ -1,7 +1,5 @@
 //! The hidden `kraft supervise`, which `kraft up --detach` leaves behind.
 
-use std::future::pending;
-
 use kraft_admin::block_on;
 use kraft_local::cluster::{self, Cluster, Notice, SupervisorOptions, SupervisorState};
 use kraft_local::program::this_binary;
@@ -27,8 +25,6 @@ pub struct SuperviseArgs {
     /// The directory is still to be made: wait for a byte on standard input
     #[arg(long, requires = "ephemeral")]
     early: bool,
-    #[arg(long, value_name = "KEY=VALUE")]
-    set: Vec<String>,
     #[arg(long)]
     ui_port: Option<u16>,
     #[arg(long, default_value_t)]
@@ -46,7 +42,6 @@ pub fn supervise(args: &SuperviseArgs) -> Result<(), Failure> {
         dir: args.dir.dir.clone(),
         program: this_binary()?,
         restart: !args.no_restart,
-        set: args.set.clone(),
         page: args.ui_port,
         registry: args.schema_registry_port,
     };
@@ -63,7 +58,13 @@ pub fn supervise(args: &SuperviseArgs) -> Result<(), Failure> {
             }
             cluster::supervise_until_closed(&cluster, &options, args.keep, &mut watcher).await
         } else {
-            cluster::supervise(&cluster, &options, pending(), &mut watcher).await
+            cluster::supervise(
+                &cluster,
+                &options,
+                cluster::keep_ports(cluster.ports()),
+                &mut watcher,
+            )
+            .await
         }
     })
 }

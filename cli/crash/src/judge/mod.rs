@@ -76,7 +76,7 @@ pub(crate) use profile::{AppProfile, Port, TableUse};
 pub(crate) use record::{ChangedRow, Partition, Position, REQUESTS, Record, RecordPool, Side};
 pub(crate) use run::{Reread, Run, Unreached};
 pub use scenario::{Scenario, Selection};
-pub use secrets::{has_secret, masked};
+pub use secrets::{has_secret, masked, secrets_in};
 pub(crate) use settling::{Ending, LateResults, Progress, SettleDetector, SettlesOn};
 pub use summary::{ScenarioSummary, Summary, Verdict};
 pub use table::Disturbance;

@@ -1,9 +1,9 @@
 //! A verdict quotes the application's output and its calls, and is often stored by a CI system. This
 //! module hides the passwords and tokens that addresses have in such a text.
 
+use kraft_text::is_name_of_secret;
+
 const MASK: &str = "***";
-/// The value of a parameter is hidden if its name ends with one of these.
-const SECRET_NAMES: [&str; 6] = ["password", "pwd", "secret", "token", "api_key", "apikey"];
 
 pub fn masked(text: &str) -> String {
     let ends_part = |letter: char| letter.is_whitespace() || "&;,?\"".contains(letter);
@@ -16,35 +16,13 @@ pub fn masked(text: &str) -> String {
     masked
 }
 
-/// Whether a variable, a header or an option with this name is likely to have a secret.
-fn is_name_of_secret(name: &str) -> bool {
-    const ENDINGS: [&str; 12] = [
-        "password",
-        "passwd",
-        "passphrase",
-        "secret",
-        "token",
-        "credentials",
-        "authorization",
-        "cookie",
-        "apikey",
-        "secretkey",
-        "accesskey",
-        "privatekey",
-    ];
-    const LAST_WORDS: [&str; 4] = ["pass", "pwd", "pw", "auth"];
-    let words = super::fields::words_of(name);
-    let joined = words.concat();
-    // Kafka's options have keys, too, so only a variable counts, such as `STRIPE_KEY`.
-    name.ends_with("_KEY")
-        || joined.contains("jaas")
-        || ENDINGS.iter().any(|ending| joined.ends_with(ending))
-        || words.last().is_some_and(|word| LAST_WORDS.contains(&word.as_str()))
-}
-
 /// Whether a command, a header or an assignment seems to have a password or a token. A reference to
 /// a variable is none.
 pub fn has_secret(text: &str) -> bool {
+    !secrets_in(text).is_empty()
+}
+
+pub fn secrets_in(text: &str) -> Vec<String> {
     let unquoted = text.replace(['"', '\''], "");
     let words = unquoted.split(|letter: char| letter.is_whitespace() || "&;,?".contains(letter));
     let words = Vec::from_iter(words.filter(|word| !["", "Bearer", "Basic"].contains(word)));
@@ -69,12 +47,12 @@ pub fn has_secret(text: &str) -> bool {
     let is_literal = |secret: &String| {
         !secret.starts_with('$') && !["", "true", "false"].contains(&secret.as_str())
     };
-    words.iter().enumerate().filter_map(secret_at).any(|secret| is_literal(&secret))
+    words.iter().enumerate().filter_map(secret_at).filter(is_literal).collect()
 }
 
 fn without_secret(word: &str) -> Option<String> {
     if let Some((name, _)) = word.split_once('=')
-        && SECRET_NAMES.iter().any(|secret| name.to_lowercase().ends_with(secret))
+        && is_name_of_secret(name)
     {
         return Some(format!("{name}={MASK}"));
     }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use kraft_output::warn;
 use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -115,7 +116,8 @@ fn filters_of(engine: &Engine, query: &Query) -> io::Result<Filters> {
         "status", "health", "ancestor", "network", "exited", "publish", "expose", "volume",
     ]) {
         Err(error) if engine.real.is_err() => return Err(error),
-        Err(error) => kraft_output::notice(&format!("warning: {error}")),
+        // Still true: the real engine gets the container, and reports its own errors.
+        Err(error) => warn(error),
         Ok(()) => {}
     }
     Ok(filters)

@@ -8,7 +8,7 @@ use kraft_shell::lack_in;
 use kraft_text::date;
 use serde_json::{Map, Value, json};
 
-use crate::container::files::{ASLEEP_MARK, BUSY_MARK, IDLE_MARK, LACK_NOTE, LOOP_MARK};
+use crate::container::files::{ASLEEP_MARK, IDLE_MARK, LACK_NOTE, NODE_MARK};
 use crate::container::kind::Kind;
 use crate::container::{Container, health, needs};
 use crate::engine::{Engine, Exec};
@@ -92,9 +92,8 @@ pub(super) fn overviews(engine: &Engine) -> Value {
         let checks = container.health.borrow();
         let last_check = checks.as_ref().and_then(|checks| checks.results.back());
         // They are read in the reverse order of their writing, so none is seen without the earlier ones.
-        let [is_idle, is_asleep, is_busy, has_looped] =
-            [IDLE_MARK, ASLEEP_MARK, BUSY_MARK, LOOP_MARK]
-                .map(|mark| container.dir().join(mark).exists());
+        let [is_idle, is_asleep, has_node] =
+            [IDLE_MARK, ASLEEP_MARK, NODE_MARK].map(|mark| container.dir().join(mark).exists());
         let noted_lack =
             std::fs::read_to_string(container.dir().join(LACK_NOTE)).unwrap_or_default();
         // Each borrow ends with its statement, because a second one at the same time could be a deadlock.
@@ -122,8 +121,7 @@ pub(super) fn overviews(engine: &Engine) -> Value {
                 .collect(),
             is_idle,
             is_asleep,
-            is_busy,
-            is_before_loop: !has_looped,
+            has_node,
             lack: lack.map(str::to_owned),
             times_lacked: lack.map_or(0, |lack| log.matches(lack).count()),
             unmet_need: if may_be_stuck { needs::unmet(container, &containers) } else { None },

@@ -1,6 +1,6 @@
 //! What the engine knows of one node, and the directory that the nodes of one cluster share.
 
-use std::cell::Cell;
+use std::cell::{Cell, OnceCell};
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -9,14 +9,16 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, mpsc};
 
 use kraft_local::cluster::{
-    Cluster, Node, NodeOrder, NodeState, Ports, ProcessId, Stat, SupervisorLock, SupervisorState,
-    keep_out_of_git,
+    CONTAINERS_LOGIN, Cluster, Node, NodeOrder, NodeState, Ports, ProcessId, Stat, SupervisorLock,
+    SupervisorState, keep_out_of_git,
 };
+use kraft_local::stored;
 use kraft_output::{Context, Failure};
 use tokio::sync::watch;
 
-use super::messages::Arrival;
+use super::messages::{Arrival, OwnLogin};
 use crate::container::{Caller, Container};
+use crate::container::{new_id, short_id};
 use crate::overview::Listener;
 use crate::ports::{PortMapping, take_free_port};
 use crate::task::Task;
@@ -182,6 +184,8 @@ pub(super) struct ClusterDir {
     cluster_id: String,
     /// The port of its live page, once that is served.
     pub page: Cell<Option<u16>>,
+    /// Set from the first broker on that asks all its clients for a login.
+    pub login: OnceCell<OwnLogin>,
     /// The gate of all its brokers, which [`NewCluster::gate`] holds closed.
     gate: watch::Receiver<()>,
     /// The other end of [`NewCluster::life`].
@@ -205,6 +209,7 @@ impl ClusterDir {
             path: path.to_owned(),
             cluster_id: first_node.cluster_id.clone(),
             page: Cell::new(None),
+            login: OnceCell::new(),
             gate: gate_receiver,
             _life: life_sender,
             most_brokers: Arc::default(),
@@ -218,6 +223,21 @@ impl ClusterDir {
             most_brokers: Arc::clone(&dir.most_brokers),
         };
         Ok((dir, cluster))
+    }
+
+    /// Makes up the login of kraft's commands, and leaves it in a file that only this user can read.
+    pub(super) fn require_login(&self) -> io::Result<()> {
+        if self.login.get().is_some() {
+            return Ok(());
+        }
+        let OwnLogin { user, password } = self.login.get_or_init(|| OwnLogin {
+            user: format!("kraft-{}", short_id(&new_id())),
+            password: new_id(),
+        });
+        let text = format!(
+            "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username={user}\nsasl.password={password}\n"
+        );
+        stored::write(&self.path.join(CONTAINERS_LOGIN), text.as_bytes(), stored::PRIVATE)
     }
 
     /// Writes the layout and the state of this cluster. `all_members` includes those of other clusters.

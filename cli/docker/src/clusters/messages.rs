@@ -21,6 +21,8 @@ pub(crate) struct Arrival {
     pub node_id: i32,
     pub cluster_id: String,
     pub is_broker: bool,
+    /// Each of its listeners for clients asks for a login or a certificate.
+    pub asks_all_clients: bool,
     /// The container's port of a controller.
     pub controller_port: Option<u16>,
     pub listeners: Vec<Listener>,
@@ -39,4 +41,13 @@ pub(crate) struct Welcome {
     pub faults_dir: PathBuf,
     /// The ports of the listener for kraft's own commands. Only a broker gets one.
     pub listener: Option<PortMapping>,
+    /// The only login at that listener, if it needs one.
+    pub login: Option<OwnLogin>,
+}
+
+/// The user of kraft's own commands in a cluster whose clients must all log in. Its name is random, too, so no other user has it.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct OwnLogin {
+    pub user: String,
+    pub password: String,
 }

@@ -135,17 +135,25 @@ impl Clusters {
         members[index].state.process = Some(arrival.process);
         members[index].state.started_ms = Some(now_ms());
         let member = &members[index];
-        member.cluster.save(members)?;
-        // The callback reads the files that have just been saved.
-        if let Some(cluster) = founded {
-            if self.options.dir.is_some() && self.page_of(&member.cluster).is_some() {
-                member.cluster.save(members)?;
-            }
-            if let Some(on_cluster) = &self.options.on_cluster {
-                on_cluster(cluster);
-            }
+        if arrival.asks_all_clients {
+            member.cluster.require_login().doing(cannot_make_cluster)?;
         }
-        Ok(Welcome { faults_dir: faults_dir(&member.cluster.path), listener: member.listener })
+        member.cluster.save(members)?;
+        // A page would let everybody use that login, so only a UI in the project gets one then.
+        let login = member.cluster.login.get().cloned();
+        let wants_page = self.options.dir.is_some() && arrival.is_broker && login.is_none();
+        if wants_page && self.page_of(&member.cluster).is_some() {
+            member.cluster.save(members)?;
+        }
+        // The callback reads the files that have just been saved.
+        if let Some((cluster, on_cluster)) = founded.zip(self.options.on_cluster.as_ref()) {
+            on_cluster(cluster);
+        }
+        Ok(Welcome {
+            faults_dir: faults_dir(&member.cluster.path),
+            listener: member.listener,
+            login,
+        })
     }
 
     /// Notes that the process of a node has ended. Its container may start it again.

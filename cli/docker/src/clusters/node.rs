@@ -4,17 +4,18 @@ use std::io::{self, BufRead, BufReader, Write};
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 
-use kraft_config::NodeConfig;
 use kraft_config::effective::Effective;
+use kraft_config::{ListenerTls, NodeConfig};
 use kraft_local::cluster::{DISK_RESERVE_BYTES, ProcessId};
-use kraft_model::NodeId;
 use kraft_model::access::Principal;
 use kraft_model::metadata::Image;
 use kraft_model::metadata::{Endpoint, SecurityProtocol};
-use kraft_output::{Context, Failure, notice};
+use kraft_model::{NodeId, Secret};
+use kraft_output::{Context, Failure, warn};
 use kraft_platform::stand_in::{StandIn, is_own_address};
+use kraft_tls::ClientAuth;
 
-use super::messages::{Arrival, SOCKET, Welcome};
+use super::messages::{Arrival, OwnLogin, SOCKET, Welcome};
 use crate::container::needs::{Address, Needs};
 use crate::container::node::{advertise_offered_ports, note_process};
 use crate::overview::Listener;
@@ -38,7 +39,8 @@ pub fn enlist(config: &mut NodeConfig) -> Result<Option<UnixStream>, Failure> {
     needs_of(config).note(container).doing(unusable)?;
     for closure in &config.closed_logins {
         // `kraft compose up` shows the lines that begin so.
-        notice(&format!("warning: {closure}"));
+        // Still true: a client of a closed listener gets an error, and nobody gets in more easily.
+        warn(closure);
     }
 
     let socket = container.dir().with_file_name(SOCKET);
@@ -49,7 +51,7 @@ pub fn enlist(config: &mut NodeConfig) -> Result<Option<UnixStream>, Failure> {
     let Some(welcome) = welcome else { return Ok(None) };
     config.faults = Some(welcome.faults_dir);
     if let Some(ports) = welcome.listener {
-        add_listener(config, ports);
+        add_listener(config, ports, welcome.login);
     }
     Ok(Some(connection))
 }
@@ -114,6 +116,8 @@ fn arrival(container: &StandIn, config: &NodeConfig) -> Result<Arrival, Failure>
         node_id,
         cluster_id: formatted.map(|meta| meta.cluster_id).unwrap_or_default(),
         is_broker: config.roles.broker,
+        asks_all_clients: config.roles.broker
+            && listeners.iter().all(|listener| asks(config, &listener.name)),
         default_replication_factor: config
             .default_replication_factor
             .unwrap_or(1)
@@ -136,21 +140,26 @@ fn report(socket: &Path, arrival: &Arrival) -> io::Result<(UnixStream, Option<We
     Ok((connection, serde_json::from_str(&line)?))
 }
 
-/// Adds a listener without TLS or a login, because `kraft run` lacks the test's credentials.
-fn add_listener(config: &mut NodeConfig, ports: PortMapping) {
-    let all_clients_log_in = config.listeners.iter().all(|endpoint| {
-        let name = &endpoint.listener;
-        config.sasl.contains_key(name) || config.controller_listeners.contains(name)
-    });
-    // With another anonymous listener, the test's own clients would get these permissions, too.
-    if all_clients_log_in && let Some(access) = &mut config.access {
-        access.super_users.push(Principal::user("ANONYMOUS"));
+fn asks(config: &NodeConfig, listener: &str) -> bool {
+    let demands_certificate = |tls: &ListenerTls| tls.settings.client_auth == ClientAuth::Required;
+    config.sasl.contains_key(listener) || config.tls.get(listener).is_some_and(demands_certificate)
+}
+
+/// Adds the listener for kraft's commands, which lack the test's credentials. It is open only beside another open one.
+fn add_listener(config: &mut NodeConfig, ports: PortMapping, login: Option<OwnLogin>) {
+    let protocol =
+        if login.is_some() { SecurityProtocol::SaslPlaintext } else { SecurityProtocol::Plaintext };
+    if let Some(OwnLogin { user, password }) = login {
+        if let Some(access) = &mut config.access {
+            access.super_users.push(Principal::user(&user));
+        }
+        config.require_login(LISTENER, user, Secret::new(password));
     }
     let endpoint = |port| Endpoint {
         listener: LISTENER.to_owned(),
         host: "127.0.0.1".to_owned(),
         port,
-        protocol: SecurityProtocol::Plaintext,
+        protocol,
     };
     config.listeners.push(endpoint(ports.container_port));
     config.advertised_listeners.push(endpoint(ports.host_port));

@@ -1,6 +1,6 @@
 //! Makes the engine's containers those of a plan. It starts none.
 
-use kraft_output::{Context, Failure, notice};
+use kraft_output::{Context, Failure, notice, warn};
 use serde_json::{Value, json};
 
 use super::client::{Client, service_of};
@@ -47,8 +47,9 @@ pub async fn create(
             }
             (None, _) if removes_orphans => false,
             (None, _) => {
-                notice(&format!(
-                    "warning: service '{service}' is not in the file any more: --remove-orphans removes it"
+                // Still true: as in Docker, the services of the file are started.
+                warn(format!(
+                    "service '{service}' is not in the file any more: --remove-orphans removes it"
                 ));
                 true
             }

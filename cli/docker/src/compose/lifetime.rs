@@ -2,13 +2,15 @@
 
 use kraft_output::{Context, Failure};
 
+use crate::container::files::BIND_MOUNT_MARK;
 use crate::home::Home;
+use crate::volumes::Volume;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Lifetime {
     /// Each container has one for its records, as Kafka's images do. It outlasts the container and the engine, until `down`.
     Anonymous,
-    /// It stays until `down --volumes`.
+    /// It stays until `down --volumes`. So does a container's own one that stands for a bind mount.
     Named,
     /// kraft never deletes it.
     External,
@@ -26,8 +28,11 @@ impl Lifetime {
     /// The names of a project's volumes of this kind.
     pub fn volumes_in(self, home: &Home) -> Result<Vec<String>, Failure> {
         let volumes = home.volumes().list().doing(|| "cannot list the volumes".to_owned())?;
-        let names = volumes.into_iter().map(|volume| volume.name);
-        Ok(names.filter(|name| name.starts_with(&self.volume_for(""))).collect())
+        let has_lifetime = |volume: &Volume| match volume.data.join(BIND_MOUNT_MARK).exists() {
+            true => matches!(self, Lifetime::Named),
+            false => volume.name.starts_with(&self.volume_for("")),
+        };
+        Ok(volumes.into_iter().filter(has_lifetime).map(|volume| volume.name).collect())
     }
 
     pub fn delete_volumes_in(self, home: &Home) -> Result<(), Failure> {

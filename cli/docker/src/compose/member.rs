@@ -1,12 +1,13 @@
 //! Judges one container during a start: whether it is ready, has failed, or is worth waiting for.
 
 use kraft_local::cluster::{Cluster, Diagnosis, diagnose};
-use kraft_output::Failure;
+use kraft_output::{Failure, Gap};
 use kraft_shell::lack_in;
 
 use super::file::Condition;
 use super::plan::{Role, Step};
 use crate::overview::{NodeOverview, Overview};
+use crate::programs::{foreign_variables, registry};
 
 /// A container that its policy has restarted so often counts as failed.
 const RESTARTS: u32 = 4;
@@ -38,14 +39,17 @@ impl Member<'_> {
         let Overview { lack, times_lacked, is_idle, health, .. } = self.container;
         let stays = *is_idle
             || health == "healthy"
-            || self.step.role.is_endless()
+            || self.step.role == Role::Prompt
             || *times_lacked >= REPEATED_LACKS;
         self.is_started && !self.is_server() && lack.is_some() && stays
     }
 
     pub(super) fn is_server(&self) -> bool {
         let may_serve = self.step.role == Role::Server && !self.container.is_asleep;
-        may_serve || self.container.node.is_some() || self.container.is_serving
+        may_serve
+            || self.container.has_node
+            || self.container.node.is_some()
+            || self.container.is_serving
     }
 
     pub(super) fn is_starting_server(&self) -> bool {
@@ -92,22 +96,45 @@ impl Member<'_> {
         }
     }
 
-    /// Whether its health check has passed, and it has ended if it is a job.
+    /// Whether its script still does something that the project may need, such as to create topics.
+    pub(super) fn is_at_work(&self) -> bool {
+        let Overview { has_node, is_idle, health, .. } = self.container;
+        let is_job = self.step.role == Role::Job && !self.is_server() && health != "healthy";
+        (is_job || *has_node) && !is_idle && !self.has_ended()
+    }
+
+    /// Whether its health check has passed, and its script has done its work.
     pub(super) fn is_done(&self) -> Result<bool, Failure> {
         if let Some(failure) = self.dead_end() {
             return Err(failure);
         }
-        let has_work = self.step.role == Role::Job
-            || self.step.role == Role::Loop && self.container.is_before_loop;
-        let is_job = has_work
-            && !self.is_server()
-            && self.container.health != "healthy"
-            && !self.container.is_idle;
-        self.meets(if is_job || self.has_ended() {
-            Condition::Completed
-        } else {
-            Condition::Healthy
-        })
+        let must_end = self.is_at_work() && !self.is_server() || self.has_ended();
+        Ok(self.meets(if must_end { Condition::Completed } else { Condition::Healthy })?
+            && !self.is_at_work())
+    }
+
+    /// Why a server that is ready may not be what Docker would have made of it.
+    pub(super) fn gaps(&self) -> Vec<Gap> {
+        let name = self.step.service_name;
+        let of_check = self.lack_of_check().map(|lack| {
+            Gap::new(
+                "health-checks",
+                format!("the health check of service '{name}' cannot run: {lack}"),
+            )
+        });
+        let of_script = self.container.lack.as_ref().filter(|_| self.is_server()).map(|lack| {
+            Gap::new(
+                "commands",
+                format!("the script of service '{name}' has left a command out: {lack}"),
+            )
+        });
+        let of_log = self.container.warnings.iter().filter_map(|text| {
+            let kinds =
+                [("variables", foreign_variables::BEGINNING), ("registry", registry::CLOSED)];
+            let (kind, _) = kinds.into_iter().find(|(_, beginning)| text.starts_with(beginning))?;
+            Some(Gap::new(kind, format!("service '{name}': {text}")))
+        });
+        of_check.into_iter().chain(of_script).chain(of_log).collect()
     }
 
     /// The failure of a container that has ended, or has left a command out.

@@ -1,7 +1,6 @@
 //! Decides which services of a project kraft starts, and in which order.
 
-use kraft_local::quoting::quoted;
-use kraft_output::{Failure, notice};
+use kraft_output::{Failure, quoted, warn};
 use kraft_platform::stand_in::is_own_address;
 
 use super::file::{Project, Service};
@@ -30,17 +29,9 @@ pub(super) enum Role {
     Server,
     /// A command that is expected to end, such as one that creates topics.
     Job,
-    /// A script that ends in a loop without a way out.
-    Loop,
     /// A shell that waits for input.
     Prompt,
     Ui,
-}
-
-impl Role {
-    pub(super) fn is_endless(self) -> bool {
-        matches!(self, Role::Loop | Role::Prompt)
-    }
 }
 
 fn role_of(service: &Service) -> Option<Role> {
@@ -48,14 +39,11 @@ fn role_of(service: &Service) -> Option<Role> {
     let words = service.entrypoint.iter().chain(&service.command).flatten();
     let command = Vec::from_iter(words.map(String::as_str)).join(" ");
     let is_shell = service.has_input && matches!(command.rsplit('/').next(), Some("sh" | "bash"));
-    let has = |words: [&str; 2]| words.iter().any(|word| command.contains(word));
-    let is_loop = has(["while true", "while :"]) && !has(["break", "exit"]);
     match kind {
         Kind::Ryuk => None,
         Kind::Ui => Some(Role::Ui),
         Kind::Image(_) if command.is_empty() || !service.ports.is_empty() => Some(Role::Server),
         Kind::Image(_) if is_shell => Some(Role::Prompt),
-        Kind::Image(_) if is_loop => Some(Role::Loop),
         Kind::Image(_) => Some(Role::Job),
     }
 }
@@ -144,18 +132,21 @@ impl<'a> Plan<'a> {
             self.steps.iter().filter(|step| step.role != Role::Ui)
         {
             for warning in &service.warnings {
-                notice(&format!("warning: service '{service_name}': {warning}"));
+                // Still true: these keys concern real containers, or open less than in Docker.
+                warn(format!("service '{service_name}': {warning}"));
             }
             for host in service.extra_hosts.iter().filter(|host| !self.has_effect(host)) {
-                notice(&format!(
-                    "warning: service '{service_name}': '{host}' in extra_hosts has no effect, because that is no \
+                // Still true: a connection to that name fails.
+                warn(format!(
+                    "service '{service_name}': '{host}' in extra_hosts has no effect, because that is no \
                      address of a stand-in. This machine is host.docker.internal"
                 ));
             }
             for other in self.others.iter().filter(|other| service.depends_on.contains_key(**other))
             {
-                notice(&format!(
-                    "warning: service '{service_name}' starts without '{other}', on which it depends"
+                // Still true: the output lists the services that are left to Docker.
+                warn(format!(
+                    "service '{service_name}' starts without '{other}', on which it depends"
                 ));
             }
         }

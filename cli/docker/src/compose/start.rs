@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use kraft_local::cluster::Cause;
-use kraft_output::{Context, Failure, duration, notice};
+use kraft_admin::health::{TOPIC_REFUSED, Troubles};
+use kraft_local::cluster::{Cause, Cluster};
+use kraft_output::{Context, Failure, Gap, Waivers, duration, notice, warn};
 use serde_json::Value;
 
 use super::client::{Client, Exec};
 use super::member::Member;
-use super::plan::Plan;
+use super::plan::{Plan, Role};
 
 /// The pause between two looks at the containers grows with the time that the start has taken.
 const FIRST_POLL: Duration = Duration::from_millis(5);
@@ -25,14 +26,18 @@ pub struct StartOptions {
     /// Whether it also waits for health checks, and for jobs to succeed.
     pub waits_for_all: bool,
     pub limit: Duration,
+    pub waivers: Waivers,
 }
+
+/// The gap of a script that may never end its work.
+const SCRIPTS: &str = "scripts";
 
 /// What has come of a start that has not failed.
 #[derive(Default)]
 pub struct Started {
-    /// The services that have failed, or cannot become ready. A warning has said why. With
-    /// [`StartOptions::waits_for_all`] there are none.
-    pub not_ready: BTreeSet<String>,
+    /// The services that have failed or cannot become ready. With [`StartOptions::waits_for_all`] there are none of these,
+    /// but those of which it is unknown whether they are as the file says.
+    pub gaps: Vec<Gap>,
 }
 
 pub async fn start(
@@ -71,9 +76,18 @@ pub async fn start(
         }
         let Some(awaited) = progress.awaited(&members)? else {
             progress.warn_of_full_disks(&members);
+            if options.waits_for_all {
+                check_seeded_topics(&members).await?;
+                progress.outcome.gaps.extend(members.iter().flat_map(Member::gaps));
+            }
             return Ok(progress.outcome);
         };
         if began.elapsed() > options.limit {
+            if awaited.is_at_work() && !awaited.is_starting_server() {
+                notice(&format!(
+                    "note: if its script is meant to run for ever, pass --waive {SCRIPTS}"
+                ));
+            }
             return Err(awaited.failure(&format!(
                 "is not ready after {} (--wait-timeout)",
                 duration(options.limit)
@@ -103,6 +117,13 @@ impl Progress<'_> {
     fn tell(&mut self, text: String) {
         if self.told.insert(text.clone()) {
             notice(&text);
+        }
+    }
+
+    fn warn(&mut self, text: String) {
+        if self.told.insert(text.clone()) {
+            // Still true: each caller says why.
+            warn(text);
         }
     }
 
@@ -139,7 +160,8 @@ impl Progress<'_> {
                     disks.warn();
                 }
                 Err(failure) => {
-                    self.tell(format!("warning: the disks are not examined: {}", failure.reason()));
+                    // Still true: the brokers are ready, and a full disk refuses writes with an error.
+                    self.warn(format!("the disks are not examined: {}", failure.reason()));
                 }
             }
         }
@@ -189,17 +211,14 @@ impl Progress<'_> {
             return Err(Failure::new(format!("service '{name}' is not ready")).because(fault));
         }
         if let Some(lack) = member.lack_of_check() {
-            self.tell(format!(
-                "warning: service '{name}' is ready, and counts as healthy without its check: {lack}"
-            ));
-        }
-        if member.container.is_busy && !member.is_server() {
-            self.tell(format!(
-                "warning: service '{name}' still runs a command in the background, so its work may not be done"
+            // Still true: the server is ready. With --wait this is a gap.
+            self.warn(format!(
+                "service '{name}' is ready, and counts as healthy without its check: {lack}"
             ));
         }
         for warning in &member.container.warnings {
-            self.tell(format!("warning: service '{name}': {warning}"));
+            // Still true: the place that has written the line to the log has its own reason, or `Member::gaps` finds it.
+            self.warn(format!("service '{name}': {warning}"));
         }
         Ok(())
     }
@@ -213,25 +232,54 @@ impl Progress<'_> {
             self.last_change = Instant::now();
             return Ok(Some(needed));
         }
-        self.outcome.not_ready.clear();
+        self.outcome.gaps.clear();
         let is_glancing = self.last_change.elapsed() < GLANCE;
         let mut wanted = None;
         for member in members {
+            let is_waived = member.is_at_work() && self.options.waivers.covers(SCRIPTS);
             match member.is_done() {
-                Ok(true) if member.step.role.is_endless() && !member.has_ended() && is_glancing => {
+                Ok(true)
+                    if member.step.role == Role::Prompt && !member.has_ended() && is_glancing =>
+                {
                     wanted = Some(*member)
                 }
-                Ok(false) if self.options.waits_for_all || is_glancing => wanted = Some(*member),
+                Ok(false) if self.options.waits_for_all && !is_waived || is_glancing => {
+                    wanted = Some(*member)
+                }
                 Ok(_) => {}
                 Err(failure) if self.options.waits_for_all => return Err(failure),
                 Err(failure) => {
-                    self.outcome.not_ready.insert(member.step.service_name.to_owned());
-                    self.tell(failure.to_string().replacen("error", "warning", 1));
+                    let what =
+                        failure.to_string().replacen("error: ", "", 1).replacen("\n  why:", ":", 1);
+                    self.outcome.gaps.push(Gap::new(
+                        "services",
+                        Vec::from_iter(what.split_whitespace()).join(" "),
+                    ));
                 }
             }
         }
         Ok(wanted)
     }
+}
+
+/// A broker is ready also if the controller refuses a topic of `KAFKA_CREATE_TOPICS`.
+async fn check_seeded_topics(members: &[Member<'_>]) -> Result<(), Failure> {
+    let seeds = |member: &&Member<'_>| {
+        member.step.service.environment.keys().any(|name| name.ends_with("CREATE_TOPICS"))
+    };
+    for member in members.iter().filter(seeds) {
+        let Some(node) = member.container.node.as_ref().filter(|node| !node.has_lost_dir) else {
+            continue;
+        };
+        let client = kraft_client::Client::new(Cluster::load(&node.cluster_dir)?.client_options());
+        let findings = Troubles::glance(&client, HEAD_START).await?;
+        if let Some(refusal) = findings.into_iter().find(|finding| finding.kind == TOPIC_REFUSED) {
+            let name = member.step.service_name;
+            return Err(Failure::new(format!("service '{name}' has not done its work"))
+                .because(refusal.what));
+        }
+    }
+    Ok(())
 }
 
 /// A container that must make progress before all are started, and all servers are ready.

@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use kraft_local::cluster::SupervisorState;
-use kraft_local::quoting::quoted;
-use kraft_output::{Failure, notice};
+use kraft_output::{Failure, quoted, warn};
 use kraft_platform::stand_in::is_own_address;
 use kraft_text::HostPort;
 use serde::Serialize;
@@ -96,7 +95,7 @@ pub async fn summary(
                 "{name}: kraft serves its own live page in place of {}: http://localhost:{}",
                 container.image, port.host_port
             ));
-        } else if (step.role == Role::Job || step.role == Role::Loop && container.is_before_loop)
+        } else if step.role == Role::Job
             && container.state != "exited"
             && !container.is_serving
             && !container.is_idle
@@ -172,8 +171,9 @@ fn addresses(container: &Overview, node: &NodeOverview, has_host_network: bool) 
         }
     }
     if usable.is_empty() && !others.is_empty() {
-        notice(&format!(
-            "warning: service '{}' advertises {}. A client on this machine needs a listener whose port is published, \
+        // Still true: it advertises what the file says, as in Docker.
+        warn(format!(
+            "service '{}' advertises {}. A client on this machine needs a listener whose port is published, \
              and whose name leads to 127.0.0.1. 'kraft status' shows an address that works",
             service_of(container),
             others.join(",")

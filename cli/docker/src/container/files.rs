@@ -15,23 +15,22 @@ use super::spec::ContainerSpec;
 use crate::json::Labels;
 use crate::volumes::Volumes;
 
-/// This file in a container's directory says that its script only sleeps from now on.
+/// This file in a container's directory says that its script has done its work, and only sleeps or serves from now on.
 pub(crate) const IDLE_MARK: &str = "idle";
 /// This one says that it sleeps for ever, and runs nothing in the background.
 pub(crate) const ASLEEP_MARK: &str = "asleep";
-/// This one says that a command in the background has still run when the script counted as idle.
-pub(crate) const BUSY_MARK: &str = "busy";
-/// This one says that the script has reached `while true`.
-pub(crate) const LOOP_MARK: &str = "loop";
+/// This one says that it has started a node.
+pub(crate) const NODE_MARK: &str = "has-node";
 /// This file has what the script has lacked before any of these marks, which may overtake its log.
 pub(crate) const LACK_NOTE: &str = "lack";
 /// A new start removes these.
-pub(crate) const NOTES_OF_SCRIPT: [&str; 5] =
-    [IDLE_MARK, ASLEEP_MARK, BUSY_MARK, LOOP_MARK, LACK_NOTE];
+pub(crate) const NOTES_OF_SCRIPT: [&str; 4] = [IDLE_MARK, ASLEEP_MARK, NODE_MARK, LACK_NOTE];
 /// This file says that the container's node has become ready. Its ports are open earlier.
 pub(crate) const READY_MARK: &str = "node-ready";
 /// A volume at this path gets a node's data, unless there is one at the image's own place for that.
 pub(crate) const SPARE_DATA_DIR: &str = "/var/lib/kraft-compose";
+/// This file in that volume says that it stands for a bind mount, whose records Docker would keep.
+pub(crate) const BIND_MOUNT_MARK: &str = "for-bind-mount";
 const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 
 /// Gives a new container its mounts and the files of its image. As in Docker, a volume gets the

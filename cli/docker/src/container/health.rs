@@ -9,7 +9,7 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use kraft_formats::moment::now_ms;
-use kraft_output::notice;
+use kraft_output::warn;
 use kraft_shell::lack_in;
 use rustix::process::Signal;
 use tokio::sync::watch;
@@ -147,7 +147,8 @@ async fn repeat_checks(container: Rc<Container>, settings: Settings) {
         if lack_in(&result.output).is_some() && !has_warned {
             let (image, why) = (&container.spec.image, result.output.trim_end());
             let verdict = if result.exit_code == 0 { "passes without a command" } else { "fails" };
-            notice(&format!("warning: the health check of {image} {verdict}: {why}"));
+            // Still true: the check keeps its exit code. For `compose up --wait` this is a gap.
+            warn(format!("the health check of {image} {verdict}: {why}"));
             has_warned = true;
         }
         let before = status(&container);

@@ -9,6 +9,7 @@ use std::io::{self, ErrorKind};
 use std::net::Ipv4Addr;
 
 use kraft_local::cluster::bind_unshared;
+use kraft_output::warn;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -287,9 +288,8 @@ impl ContainerSpec {
             return Err(io::Error::new(ErrorKind::InvalidInput, why));
         }
         if !self.host_config.volumes_from.is_empty() {
-            kraft_output::notice(
-                "warning: --volumes-from has no effect on kraft's stand-ins: name the volumes",
-            );
+            // Still true: a script that needs these files fails.
+            warn("--volumes-from has no effect on kraft's stand-ins: name the volumes");
         }
         Ok(())
     }

@@ -9,7 +9,7 @@ use kraft_shell::Context;
 use kraft_text::HostPort;
 
 use super::zookeeper_notes::CONTROLLER_ID;
-use crate::container::files::SPARE_DATA_DIR;
+use crate::container::files::{BIND_MOUNT_MARK, SPARE_DATA_DIR};
 use crate::container::{new_id, short_id};
 
 /// Where the images of Kafka, Redpanda and ZooKeeper keep their data by default.
@@ -32,7 +32,7 @@ const HIDDEN_DATA_DIR: &str = "/.kraft-data";
 const HISTORY: &str = "kraft-history";
 
 pub(super) fn data_dir(context: &Context) -> io::Result<PathBuf> {
-    let place = place(context);
+    let place = place(context)?;
     context.container.create_dir(&place)?;
     let earlier = fs::read_to_string(place.join(HISTORY)).ok();
     // A script can write this file, and its text becomes a part of a path.
@@ -46,6 +46,7 @@ pub(super) fn data_dir(context: &Context) -> io::Result<PathBuf> {
         .unwrap_or(short_id(&new_id()).to_owned());
     if earlier.as_ref() != Some(&history) {
         if earlier.is_some() {
+            // Still true: the records stay in their volume. Kafka cannot use them without their metadata either.
             context.print_error("warning: this broker starts without its records, because its ZooKeeper has lost its data");
         }
         context.container.prepare_write(&place.join(HISTORY))?;
@@ -60,7 +61,7 @@ pub(super) fn data_dir(context: &Context) -> io::Result<PathBuf> {
     Ok(place.join(format!("kraft-{history}")))
 }
 
-fn place(context: &Context) -> PathBuf {
+fn place(context: &Context) -> io::Result<PathBuf> {
     let container = &context.container;
     let mut dirs = Vec::new();
     for name in ["KAFKA_LOG_DIRS", "KAFKA_CFG_LOG_DIRS"] {
@@ -71,17 +72,24 @@ fn place(context: &Context) -> PathBuf {
         dirs = USUAL_DIRS.to_vec();
     }
     if let Some(dir) = dirs.iter().find(|dir| container.is_in_volume(&context.path(dir))) {
-        return context.path(dir);
+        return Ok(context.path(dir));
     }
-    if let Some(dir) = dirs.iter().find(|dir| container.bind_mount_of(&context.path(dir)).is_some())
-    {
-        context.print_error(&format!(
-            "warning: kraft does not write to the directory that is mounted at {dir}, so the data is \
-             not kept there. A named volume keeps the data"
-        ));
-    }
+    let mounted = dirs.iter().find(|dir| container.bind_mount_of(&context.path(dir)).is_some());
     let spare = context.path(SPARE_DATA_DIR);
-    if container.is_in_volume(&spare) { spare } else { context.path(HIDDEN_DATA_DIR) }
+    let has_spare = container.is_in_volume(&spare);
+    if let Some(dir) = mounted {
+        let end =
+            if has_spare { "'kraft compose down --volumes'" } else { "the container is removed" };
+        // Still true: a project keeps the records as long as Docker would, and a test's container for the whole test.
+        context.print_error(&format!(
+            "warning: kraft does not write to the directory that is mounted at {dir}, and keeps the records elsewhere until {end}"
+        ));
+        if has_spare {
+            container.prepare_write(&spare.join(BIND_MOUNT_MARK))?;
+            stored::write(&spare.join(BIND_MOUNT_MARK), b"", stored::PUBLIC)?;
+        }
+    }
+    Ok(if has_spare { spare } else { context.path(HIDDEN_DATA_DIR) })
 }
 
 /// The history of the stand-in for ZooKeeper that this broker has joined.

@@ -9,6 +9,9 @@ use kraft_model::metadata::config::{listener_key, node_key};
 
 use crate::container::vendor::Vendor;
 
+/// By this `kraft compose up` finds the warning in a container's log.
+pub(crate) const BEGINNING: &str = "kraft obeys ";
+
 const ONLY_OF_WURSTMEISTER: [&str; 5] = [
     "CUSTOM_INIT_SCRIPT",
     "HOSTNAME_COMMAND",
@@ -54,7 +57,7 @@ pub(super) fn warning(vendor: Vendor, variables: &BTreeMap<String, String>) -> O
     };
     let names = ignored.join(", ");
     Some(format!(
-        "kraft obeys {names}, but the real image ignores {them}, so Docker gives another cluster"
+        "{BEGINNING}{names}, but the real image ignores {them}, so Docker gives another cluster"
     ))
 }
 

@@ -16,12 +16,12 @@
 
 mod curl;
 mod data;
-mod foreign_variables;
+pub(crate) mod foreign_variables;
 mod kraft;
 mod node;
 mod preparation;
 mod probes;
-mod registry;
+pub(crate) mod registry;
 mod services;
 mod settings;
 mod zookeeper;
@@ -45,7 +45,7 @@ use rustix::process::{Signal, getpgrp, getpid, getppid, kill_current_process_gro
 use tokio::signal::unix::{SignalKind, signal};
 
 use self::services::Services;
-use crate::container::files::{ASLEEP_MARK, BUSY_MARK, IDLE_MARK, LACK_NOTE, LOOP_MARK};
+use crate::container::files::{ASLEEP_MARK, IDLE_MARK, LACK_NOTE};
 use crate::container::image::Image;
 use crate::container::{input, launch};
 
@@ -85,8 +85,6 @@ impl kraft_shell::Image for Programs {
             fs::write(note, lack)?;
         }
         let marks: &[&str] = match idleness {
-            Idleness::Looping => &[LOOP_MARK],
-            Idleness::Busy => &[BUSY_MARK, IDLE_MARK],
             Idleness::Resting => &[IDLE_MARK],
             Idleness::Final => &[ASLEEP_MARK, IDLE_MARK],
         };

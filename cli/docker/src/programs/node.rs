@@ -1,5 +1,6 @@
 //! Starts the node of a container, and starts it again after the faults of `--chaos`.
 
+use std::fs;
 use std::os::unix::process::ExitStatusExt;
 use std::sync::Arc;
 
@@ -8,6 +9,7 @@ use kraft_shell::{Context, STDERR, STDOUT, Status};
 
 use super::data::data_dir;
 use super::kraft;
+use crate::container::files::NODE_MARK;
 use crate::container::process::exit_code;
 
 /// Runs `kraft ARGUMENTS`, which becomes a node, until it fails.
@@ -20,6 +22,8 @@ pub(super) fn keep_running(mut context: Context, arguments: &[&str]) -> Status {
     context.set("KRAFT_METADATA_LOG_DIR", &data_dir);
     // Kafka logs to its standard output, and tests wait for a line there.
     context.streams[STDERR] = Arc::clone(&context.streams[STDOUT]);
+    fs::write(context.private_path(NODE_MARK), "")?;
+    let _passive = context.rest()?;
     loop {
         let status = kraft::run(&context, arguments)?;
         let was_killed = status.signal() == Some(Signal::KILL.as_raw());

@@ -122,11 +122,7 @@ fn run_init_scripts(context: &mut Context, vendor: Option<Vendor>) -> io::Result
         for name in context.list(INIT_SCRIPTS).unwrap_or_default() {
             if name.ends_with(".sh") {
                 let status = evaluate(context, &format!(". '{INIT_SCRIPTS}/{name}'"))?;
-                if status != 0 {
-                    context.warn_of_ignored(&format!(
-                        "the exit code {status} of {INIT_SCRIPTS}/{name}"
-                    ));
-                }
+                check_status(context, status, &format!("{INIT_SCRIPTS}/{name}"))?;
             } else {
                 context.warn_of_ignored(&format!(
                     "{INIT_SCRIPTS}/{name}, whose name does not end in .sh"
@@ -137,8 +133,13 @@ fn run_init_scripts(context: &mut Context, vendor: Option<Vendor>) -> io::Result
     // wurstmeister's image runs this at every start.
     let script = context.variable("CUSTOM_INIT_SCRIPT").to_owned();
     let status = evaluate(context, &script)?;
-    if status != 0 {
-        context.warn_of_ignored(&format!("the exit code {status} of CUSTOM_INIT_SCRIPT"));
+    check_status(context, status, "CUSTOM_INIT_SCRIPT")
+}
+
+/// A script that fails ends its container, as in the real image. One that has lacked a command is a gap of `compose up --wait`.
+fn check_status(context: &Context, status: i32, script: &str) -> io::Result<()> {
+    match status == 0 || context.first_lack().is_some() {
+        true => Ok(()),
+        false => Err(io::Error::other(format!("{script} has ended with exit code {status}"))),
     }
-    Ok(())
 }

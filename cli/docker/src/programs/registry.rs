@@ -12,13 +12,16 @@ use super::zookeeper_notes::Leader;
 use crate::container::needs::{Address, Needs};
 
 const BROKERS: &str = "SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS";
+/// By this `kraft compose up` finds the warning in a container's log.
+pub(crate) const CLOSED: &str = "this registry does not open its port";
 const LOGINS: &str = "SCHEMA_REGISTRY_AUTHENTICATION_METHOD";
 
 pub(super) fn run(mut context: Context, command: &[&str]) -> Status {
     // Without these logins everyone could use the registry, and its failure would end the project.
     if !matches!(context.variable(LOGINS).to_ascii_uppercase().trim(), "" | "NONE") {
+        // Still true: its clients get an error. For `compose up --wait` this is a gap.
         context.print_to_log(&format!(
-            "warning: this registry does not open its port, because kraft does not support Jetty's \
+            "warning: {CLOSED}, because kraft does not support Jetty's \
              authentication: remove {LOGINS} to open it"
         ));
         return context.sleep(Duration::MAX);

@@ -97,6 +97,7 @@ impl Services {
     fn start_kafka(&self, mut context: Context, arguments: &[&str]) -> Status {
         let foreign = |vendor| foreign_variables::warning(vendor, &context.variables);
         if let Some(warning) = self.vendor.and_then(foreign) {
+            // Still true: the node does what the variables say. For `compose up --wait` this is a gap.
             context.print_to_log(&format!("warning: {warning}"));
         }
         prepare(&mut context, self.vendor)?;

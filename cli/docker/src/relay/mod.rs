@@ -21,7 +21,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::rc::Rc;
 
-use kraft_output::notice;
+use kraft_output::warn;
 use tokio::sync::Mutex;
 
 pub use self::inside::run;
@@ -89,7 +89,8 @@ impl Relays {
             "real containers cannot reach kraft's stand-in for {image}, which needs an engine on this Linux machine \
              ({error}). If they must, use the image kraft-kafka without --docker-api, or add --real-image {image}"
         );
-        notice(&format!("warning: {why}"));
+        // Still true: a connection that needs the relay fails.
+        warn(&why);
         self.failure.replace(Some(why));
     }
 }

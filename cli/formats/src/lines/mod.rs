@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
 use crate::moment::iso;
-use kraft_output::{Failure, Format, hex, notice, stdout_failed};
+use kraft_output::{Failure, Format, hex, stdout_failed, warn};
 use kraft_records::Record;
 use kraft_schemas::wire::SchemaId;
 use serde::Serialize;
@@ -54,8 +54,9 @@ impl LineWriter {
                 && self.reported.insert(*id)
             {
                 let place = format!("{topic}/{partition} offset {}", record.offset);
-                notice(&format!(
-                    "warning: the {part} of {place} has the schema id {id}, and is printed as bytes: {why}"
+                // Still true: the record is printed as it is stored.
+                warn(format!(
+                    "the {part} of {place} has the schema id {id}, and is printed as bytes: {why}"
                 ));
             }
         }

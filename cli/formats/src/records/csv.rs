@@ -142,7 +142,7 @@ impl Table {
             remarks.say(&format!("reading CSV with the delimiter '{delimiter}'"));
             for (at, (name, column)) in names.iter().zip(&columns).enumerate() {
                 match column {
-                    Column::Unknown => remarks.ignore("column", name),
+                    Column::Unknown => remarks.unknown("column", name, purpose)?,
                     Column::Description | Column::Unnamed => {}
                     _ if columns[..at].contains(column) => {
                         return Err(format!("it has two columns for \"{name}\""));

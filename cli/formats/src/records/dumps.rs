@@ -14,6 +14,7 @@ const DESCRIPTIONS: &[&str] = &[
     "Offset", "Topic", "tstype", "broker", "compression", "isTransactional", "timestampType", "partition_id",
     "keySize", "valueSize", "headersSize", "exceededFields", "truncated", "__confluent_index",
 ];
+const NO_TIME: &str = "a timestamp is neither a number nor like 2026-12-24T01:55:00Z";
 const CUT: &str =
     "the tool has cut it short or left its value out; 'kraft fixture save' copies whole records";
 /// The tool has decoded the record with a schema.
@@ -101,12 +102,24 @@ impl Tool {
         let record = FileRecord {
             key: fields.take_any(&["key", "Key"]).map(data).transpose()?.flatten(),
             value: value.map(data).transpose()?.flatten(),
-            headers: all.filter(|_| self == Tool::Kcat).and_then(alternating).map_or_else(|| headers(all, data), Ok)?,
-            timestamp_ms: timestamp_ms.unwrap_or_else(|_| {
-                remarks.warn("a timestamp is neither a number nor like 2026-12-24T01:55:00Z, so its record gets the present time");
-                None
-            }),
-            partition: optional(partition.filter(|_| purpose != Purpose::Produce), record::partition)?,
+            headers: all
+                .filter(|_| self == Tool::Kcat)
+                .and_then(alternating)
+                .map_or_else(|| headers(all, data), Ok)?,
+            timestamp_ms: match timestamp_ms {
+                Err(_) if purpose == Purpose::Produce => {
+                    return Err(format!("{NO_TIME}; correct or remove it"));
+                }
+                Err(_) => {
+                    remarks.warn(&format!("{NO_TIME}, so its record gets the present time"));
+                    None
+                }
+                Ok(time) => time,
+            },
+            partition: optional(
+                partition.filter(|_| purpose != Purpose::Produce),
+                record::partition,
+            )?,
             ..FileRecord::default()
         };
         if value.is_none() {

@@ -52,7 +52,7 @@ pub(super) fn record(
     fields
         .names()
         .filter(|it| !DESCRIPTIONS.contains(it))
-        .for_each(|name| remarks.ignore("field", name));
+        .try_for_each(|name| remarks.unknown("field", name, purpose))?;
     Ok(FileRecord { line, ..record })
 }
 

@@ -6,6 +6,8 @@ use std::sync::{Mutex, PoisonError};
 
 use kraft_output::{notice, visible};
 
+use super::record::Purpose;
+
 /// Values that are taken for records can have any number of unknown fields.
 const MOST: usize = 100;
 const PARTITIONS: usize = 65_536;
@@ -47,13 +49,20 @@ impl Remarks {
     }
 
     pub(super) fn warn(&self, text: &str) {
+        // Still true: each record is written whole, and `produce` refuses input that it would drop.
         once(format!("warning: {}: {text}", self.name));
     }
 
-    pub(super) fn ignore(&self, what: &str, name: &str) {
-        self.warn(&format!(
-            "the {what} \"{name}\" is ignored; a record has key, value, headers, each also with _hex, and timestamp_ms"
-        ));
+    /// A fixture may have notes beside its records, because stored ones do.
+    pub(super) fn unknown(&self, what: &str, name: &str, purpose: Purpose) -> Result<(), String> {
+        let known = "a record has key, value, headers, each also with _hex, and timestamp_ms";
+        if purpose == Purpose::Produce {
+            return Err(format!(
+                "the {what} \"{name}\" would be lost, because {known}; move it into the value, or remove it"
+            ));
+        }
+        self.warn(&format!("the {what} \"{name}\" is ignored; {known}"));
+        Ok(())
     }
 }
 

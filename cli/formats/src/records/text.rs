@@ -1,7 +1,7 @@
 //! How a line of text becomes a record.
 
 use crate::input::csv::CR_ALONE;
-use kraft_output::notice;
+use kraft_output::warn;
 
 use super::dumps;
 use super::record::FileRecord;
@@ -44,8 +44,9 @@ fn header(text: &str) -> Result<(String, String), String> {
     let (at, mark) = found.ok_or_else(|| format!("'{text}' is not KEY=VALUE"))?;
     let (key, value) = (text[..at].replace("\\:", ":"), &text[at + 1..]);
     if let Some((rest, _)) = value.split_once('=').filter(|_| mark == ":") {
-        notice(&format!(
-            "warning: the key of this header is '{key}'; for '{key}:{rest}' write '{key}\\:{rest}'"
+        // Still true: the header is split where the manual says.
+        warn(format!(
+            "the key of this header is '{key}'; for '{key}:{rest}' write '{key}\\:{rest}'"
         ));
     }
     Ok((key, value.to_owned()))

@@ -13,13 +13,12 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use kraft_base::tap::{TapKind, TapReader};
-use kraft_output::{Context, Failure, counted};
+use kraft_output::{Context, Failure, counted, quoted};
 
 use self::moves::{Deck, Step};
 use self::traffic::Traffic;
 use crate::cluster::{Cluster, faults_dir, open_tap};
 use crate::program::this_binary;
-use crate::quoting::quoted;
 use crate::target::REMOTE_VARIABLES;
 
 const POLL: Duration = Duration::from_millis(5);

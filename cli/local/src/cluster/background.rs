@@ -44,7 +44,6 @@ impl Background {
         if !options.restart {
             command.arg("--no-restart");
         }
-        options.pass_settings(&mut command);
         command.arg("--schema-registry-port").arg(options.registry.to_string());
         if let Some(port) = options.page {
             command.arg("--ui-port").arg(port.to_string());

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use kraft_admin::access::Access;
 use kraft_client::ClientOptions;
 use kraft_model::{NodeId, ReplicaKey};
-use kraft_output::{Context, Failure};
+use kraft_output::{Context, Failure, command};
 use kraft_storage::{VoterEndpoint, VoterNode};
 use serde::{Deserialize, Serialize};
 
@@ -14,7 +14,6 @@ use super::files::{CLUSTER, is_supervised};
 use super::place::{NodeFiles, settle};
 use super::ports::controller_base;
 use super::secure;
-use crate::quoting::quoted_path;
 use crate::stored::{self, PUBLIC};
 
 const VERSION: u32 = 1;
@@ -49,6 +48,9 @@ pub struct Cluster {
     pub access: Access,
 }
 
+/// In the directory of a cluster of containers whose clients must all log in: the properties of kraft's own commands.
+pub const CONTAINERS_LOGIN: &str = "login.properties";
+
 fn is_false(value: &bool) -> bool {
     !value
 }
@@ -69,6 +71,10 @@ pub struct Node {
 }
 
 impl Cluster {
+    pub fn ports(&self) -> impl Iterator<Item = u16> {
+        self.nodes.iter().flat_map(Node::ports)
+    }
+
     pub fn new(cluster_id: String, nodes: Vec<Node>) -> Cluster {
         let (host, secure, access) = (None, false, Access::default());
         Cluster { version: VERSION, cluster_id, host, secure, in_containers: false, nodes, access }
@@ -90,8 +96,8 @@ impl Cluster {
                 return failure;
             }
             failure.next(format!(
-                "restore it from a copy, or delete the cluster with its records: kraft down --delete --dir {}",
-                quoted_path(dir)
+                "restore it from a copy, or delete the cluster with its records: {}",
+                command!("kraft down --delete --dir {}", dir.display())
             ))
         })?;
         if cluster.version != VERSION {
@@ -107,6 +113,8 @@ impl Cluster {
         settle(dir, cluster.nodes.iter().map(files))?;
         if cluster.secure {
             cluster.access = secure::access(dir)?;
+        } else if cluster.in_containers && dir.join(CONTAINERS_LOGIN).exists() {
+            cluster.access = Access::read(&dir.join(CONTAINERS_LOGIN))?;
         }
         Ok(Some(cluster))
     }
@@ -253,7 +261,7 @@ impl Cluster {
         let protocol = self.protocol();
         let broker = node.broker_port.map(|port| format!("{protocol}://127.0.0.1:{port}"));
         let controller = node.controller_port.map(|port| format!("CONTROLLER://127.0.0.1:{port}"));
-        let host = node.host_port.map(|port| format!("HOST://0.0.0.0:{port}"));
+        let host = node.host_port.map(|port| format!("HOST://{}:{port}", self.host_interface()));
         [broker, host, node.login_listener(), controller]
             .into_iter()
             .flatten()

@@ -14,13 +14,12 @@ use kraft_model::access::{
     ANY, Acl, AclFilter, Entry, Operation, Pattern, PatternFilter, PatternType, Permission,
     Principal, ResourceType,
 };
-use kraft_output::{Context, Failure};
+use kraft_output::{Context, Failure, quoted_path};
 use uuid::Uuid;
 
 use super::layout::Cluster;
 use super::readiness::READY_LIMIT;
 use super::secure::{self, ADMIN, APP, escaped, save};
-use crate::quoting::quoted_path;
 
 const MECHANISM: ScramMechanism = ScramMechanism::Sha512;
 /// This file exists until the users are added. A later start must not bring back a removed user.

@@ -14,6 +14,7 @@
 //! ```
 
 mod background;
+mod bridge;
 mod clients;
 mod clock;
 mod create;
@@ -58,11 +59,14 @@ pub use faults::{
 pub(crate) use files::is_cluster;
 pub use files::{SupervisorLock, is_supervised};
 pub use kill::{Accident, Killed, kill, not_running};
+pub use layout::CONTAINERS_LOGIN;
 pub use layout::{Cluster, Node, Shape, remove_abandoned};
 pub use logins::{add_first_users, how_to_connect};
 pub use new_ports::{PortChanges, await_new_ports, change_ports, check_ports};
 pub use node_files::DISK_RESERVE_BYTES;
+pub use node_files::keep_settings;
 pub use place::keep_out_of_git;
+pub use ports::keep_ports;
 pub use ports::{DEFAULT_BROKER as DEFAULT_BROKER_PORT, Ports, bind_unshared, why_not_free};
 pub use process::{ProcessId, Signal, Stat, end};
 pub use proxies::proxy_exceptions;

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use kraft_admin::quorum;
 use kraft_base::quorum_view::VoterView;
 use kraft_client::{Client, ClientOptions};
-use kraft_output::{Context, Failure, notice};
+use kraft_output::{Context, Failure, warn};
 
 use super::create::lock_directory;
 use super::diagnosis::{Cause, diagnose};
@@ -104,9 +104,8 @@ pub async fn await_new_ports(cluster: &Cluster, changes: &PortChanges) {
         }
         tokio::time::sleep(POLL).await;
     }
-    notice(
-        "warning: not all controllers have reported their new ports: see 'kraft quorum replicas'",
-    );
+    // Still true: the cluster is ready, and the controllers go on to report.
+    warn("not all controllers have reported their new ports: see 'kraft quorum replicas'");
 }
 
 fn choose(cluster: &Cluster, first: u16, ports: &mut Ports) -> Result<PortChanges, Failure> {

@@ -5,6 +5,7 @@ use std::num::NonZero;
 use std::path::Path;
 
 use kraft_admin::access::properties;
+use kraft_config::parse_properties;
 use kraft_output::{Context, Failure};
 use kraft_storage::VoterNode;
 
@@ -53,13 +54,53 @@ pub(super) fn make_node(
         keys.retain(|(known, _)| known != key);
         keys.push((key.clone(), value.clone()));
     }
-    let lines = keys.iter().map(|(key, value)| format!("{key}={}\n", secure::escaped(value)));
+    let lines = keys.iter().map(|(key, value)| line_of(key, value));
     // The settings may contain passwords.
     secure::save(&path, String::from_iter(lines).as_bytes())?;
     // Otherwise the node would refuse an invalid setting at its start, and at each later one. The error names --set, because
     // the file does not stay.
     let set = Vec::from_iter(settings.iter().map(|(key, value)| format!("{key}={value}")));
     configuration(&path, &set).map(drop)
+}
+
+/// A value may have several lines, as a key in PEM does.
+fn line_of(key: &str, value: &str) -> String {
+    format!("{key}={}\n", secure::escaped(value).replace('\n', r"\n").replace('\r', r"\r"))
+}
+
+/// Writes these settings into the file of each node of a stopped cluster, so that they outlast the next start.
+pub fn keep_settings(
+    dir: &Path,
+    cluster: &Cluster,
+    settings: &[(String, String)],
+) -> Result<(), Failure> {
+    let files = Vec::from_iter(cluster.nodes.iter().map(|node| node.config(dir)));
+    // Otherwise every node would end with this error, again and again.
+    let set = Vec::from_iter(settings.iter().map(|(key, value)| format!("{key}={value}")));
+    files.iter().try_for_each(|file| configuration(file, &set).map(drop))?;
+    files.iter().filter(|_| !settings.is_empty()).try_for_each(|file| {
+        place::edit(file, |text| with_settings(text, settings))
+            .doing(|| format!("cannot write {}", file.display()))
+    })
+}
+
+/// The other lines stay as the user has written them.
+fn with_settings(text: &str, settings: &[(String, String)]) -> String {
+    let settings = BTreeMap::from_iter(settings.iter().map(|(key, value)| (key.as_str(), value)));
+    let (mut kept, mut entry) = (String::new(), String::new());
+    for line in text.lines() {
+        entry.extend([line, "\n"]);
+        let is_continued = (line.len() - line.trim_end_matches('\\').len()) % 2 == 1;
+        if !is_continued {
+            let keys = parse_properties(&entry).unwrap_or_default();
+            if !keys.iter().any(|(key, _)| settings.contains_key(key.as_str())) {
+                kept += &entry;
+            }
+            entry.clear();
+        }
+    }
+    kept.extend(settings.iter().map(|(key, value)| line_of(key, value)));
+    kept + &entry
 }
 
 /// A node's configuration in Kafka's own words.
@@ -137,4 +178,14 @@ pub(super) fn name_controllers(dir: &Path, cluster: &Cluster) -> Result<(), Fail
         };
         place::edit(&file, changed).doing(|| format!("cannot write {}", file.display()))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_setting_replaces_all_lines_of_its_key_and_no_others() {
+        let settings = [("b".to_owned(), "3".to_owned())];
+        let changed = super::with_settings("# b=0\nb : 1,\\\n  2\na=x\\\nb=y", &settings);
+        assert_eq!(changed, "# b=0\na=x\\\nb=y\nb=3\n");
+    }
 }

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use kraft_platform::procfs;
 
 use super::files::is_cluster;
-use crate::quoting::quoted_path;
+use kraft_output::command;
 
 /// A port at which kraft cannot listen.
 #[derive(Debug)]
@@ -62,7 +62,7 @@ impl TakenPort {
         match &self.obstacle {
             Obstacle::Refusal(_) => "allow that port".to_owned(),
             Obstacle::Cluster { dir, .. } => {
-                format!("stop that cluster (kraft down --dir {})", quoted_path(dir))
+                format!("stop that cluster ({})", command!("kraft down --dir {}", dir.display()))
             }
             Obstacle::Program { .. } | Obstacle::Unknown => "stop that process".to_owned(),
         }

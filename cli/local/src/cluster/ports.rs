@@ -26,6 +26,21 @@ const CLAIMS: usize = 64;
 /// A supervisor notices within this time that its directory is gone, and has killed its nodes.
 const RELEASE: Duration = Duration::from_millis(300);
 
+/// Claims a cluster's ports for as long as its supervisor runs, and never ends. The command that has chosen them holds the
+/// claims at first, so this tries again.
+pub async fn keep_ports(ports: impl Iterator<Item = u16>) {
+    let mut wanted = Vec::from_iter(ports.take(CLAIMS));
+    let (mut claims, mut pause) = (Vec::new(), Duration::from_millis(20));
+    while !wanted.is_empty() {
+        wanted.retain(|port| {
+            UdpSocket::bind((Ipv4Addr::LOCALHOST, *port)).map(|claim| claims.push(claim)).is_err()
+        });
+        tokio::time::sleep(pause).await;
+        pause = pause.saturating_mul(2);
+    }
+    std::future::pending().await
+}
+
 /// Chooses free ports, each once.
 ///
 /// A port looks free until its node has started, and again while a test has killed that node. So this value also binds each

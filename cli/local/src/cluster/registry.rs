@@ -3,7 +3,6 @@
 //! The supervisor binds the socket, and all brokers accept from it. So a broker that is killed or paused takes no new
 //! connection, and none is refused while a broker starts again.
 
-use std::env;
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::Path;
 use std::time::Duration;
@@ -48,7 +47,7 @@ pub fn registry_port(
 
 /// Any free port, if another process has taken `port` meanwhile.
 pub(super) fn bind(cluster: &Cluster, port: u16) -> Result<(TcpListener, u16), Failure> {
-    let host = if cluster.host.is_some() { Ipv4Addr::UNSPECIFIED } else { Ipv4Addr::LOCALHOST };
+    let host = cluster.host_interface();
     let socket = TcpListener::bind((host, port)).or_else(|_| TcpListener::bind((host, 0)));
     let bound = socket.and_then(|socket| socket.local_addr().map(|at| (socket, at.port())));
     bound.doing(|| "cannot listen for the schema registry".to_owned())
@@ -63,7 +62,8 @@ impl Cluster {
     }
 
     pub fn registry_url(&self, dir: &Path) -> Option<String> {
-        self.registry_url_for(dir, "127.0.0.1")
+        let interface = Some(self.host_interface()).filter(|it| !it.is_unspecified());
+        self.registry_url_for(dir, &interface.unwrap_or(Ipv4Addr::LOCALHOST).to_string())
     }
 
     /// For kraft's own commands. In a secure cluster they have the certificate and the login in `user`, the properties of a
@@ -76,7 +76,7 @@ impl Cluster {
     ) -> Result<Option<Registry>, Failure> {
         let Some(url) = self.registry_url(dir) else { return Ok(None) };
         let (own, access) = match user {
-            _ if !self.secure => return Registry::at(&url, &[], timeout).map(Some),
+            _ if !self.secure => (Vec::new(), Some(self.access.clone())),
             Some(own) => (own.to_vec(), Some(Access::of(own, "--command-config")?)),
             None => (properties(&secure::client_properties(dir))?, logins::of_admin(dir)),
         };
@@ -97,13 +97,9 @@ impl Cluster {
         Ok(self.registry(dir, None, self.client_options().total_timeout)?.map(Registry::optional))
     }
 
-    /// For an application. None if its user has set one, and so has a registry of their own.
+    /// For an application. They replace those that it would inherit, so that a test writes to no shared registry.
     pub fn registry_variables(&self, dir: &Path) -> Vec<(&'static str, String)> {
-        // That of a `kraft run` around this one.
-        let outer = env::var_os("KRAFT_DIR")
-            .and_then(|dir| Cluster::load(dir.as_ref()).ok()?.registry_url(dir.as_ref()));
-        let is_set = |name: &&str| env::var(name).is_ok_and(|it| Some(it) != outer);
-        let url = self.registry_url(dir).filter(|_| !REGISTRY_VARIABLES.iter().any(is_set));
+        let url = self.registry_url(dir);
         url.into_iter().flat_map(|url| REGISTRY_VARIABLES.map(|name| (name, url.clone()))).collect()
     }
 }

@@ -61,7 +61,10 @@ pub async fn add_node(dir: &Path, new: &NewNode) -> Result<(Cluster, Node), Fail
         name_controllers(dir, &cluster)
     };
     joined.await.map_err(|it| {
-        it.next(format!("see 'kraft logs {0}'; 'kraft remove {0}' takes it out again", node.id))
+        it.next(format!(
+            "see 'kraft logs {id}'; 'kraft remove {id}' takes it out again",
+            id = node.id
+        ))
     })?;
     Ok((cluster, node))
 }

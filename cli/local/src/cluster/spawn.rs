@@ -8,7 +8,7 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use kraft_config::{is_secret, variable_of_key};
+use kraft_config::variable_of_key;
 use kraft_output::{Context, Failure};
 
 use super::layout::Node;
@@ -23,31 +23,15 @@ pub struct Options {
     pub program: PathBuf,
     /// Restart nodes that ended.
     pub restart: bool,
-    /// `key=value` for every node of this run.
-    pub set: Vec<String>,
     /// The port of the live page.
     pub page: Option<u16>,
     /// That of the schema registry. 0: any.
     pub registry: u16,
 }
 
-impl Options {
-    /// `key=value`, if the nodes get this key from `--set` or from the environment.
-    pub(super) fn setting_of(&self, key: &str) -> Option<String> {
-        let is_of_key = |setting: &&String| setting.split('=').next().map(str::trim) == Some(key);
-        let inherited = std::env::var(variable_of_key(key)).map(|value| format!("{key}={value}"));
-        self.set.iter().rfind(is_of_key).cloned().or(inherited.ok())
-    }
-
-    /// Secrets go into the environment, because every user of the machine can read a command line.
-    pub(super) fn pass_settings(&self, command: &mut Command) {
-        for setting in &self.set {
-            match setting.split_once('=').map(|(key, value)| (key.trim(), value)) {
-                Some((key, value)) if is_secret(key) => command.env(variable_of_key(key), value),
-                _ => command.arg("--set").arg(setting),
-            };
-        }
-    }
+/// `key=value`, if the nodes get this key from the environment.
+pub(super) fn inherited_setting(key: &str) -> Option<String> {
+    std::env::var(variable_of_key(key)).ok().map(|value| format!("{key}={value}"))
 }
 
 /// Where the nodes look for the faults of `kraft cut` and its like.
@@ -76,7 +60,6 @@ pub(super) fn spawn(
     if options.page.is_some() {
         command.arg("--metrics-address").arg(metrics);
     }
-    options.pass_settings(&mut command);
     command.stdin(Stdio::null());
     if node.broker_port.is_some() {
         command.arg("--registry-socket").stdin(OwnedFd::from(registry.try_clone().doing(failed)?));

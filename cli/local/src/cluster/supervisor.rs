@@ -110,7 +110,7 @@ pub async fn supervise(
     let lock = SupervisorLock::take(&options.dir)?;
     let (registry, port) = super::registry::bind(cluster, options.registry)?;
     (state.page, state.registry) = (options.page, Some(port));
-    state.flush_setting = options.setting_of("log.flush");
+    state.flush_setting = super::spawn::inherited_setting("log.flush");
     // JSON has no form for other paths.
     state.program = options.program.to_str().map(Into::into);
     let mut writer = StateWriter::new(&options.dir);

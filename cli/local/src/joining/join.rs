@@ -2,7 +2,7 @@
 
 use kraft_config::NodeConfig;
 use kraft_formats::input::{FileLimit, read_text};
-use kraft_output::Failure;
+use kraft_output::{Failure, command};
 use kraft_peer::issuing::{self, Token};
 use kraft_tls::verified;
 
@@ -34,7 +34,10 @@ pub async fn join(config: &NodeConfig, token: &Token) -> Result<(), Failure> {
     if node != config.node_id {
         return Err(failed()
             .because(format!("the token is for node {node}, but node.id is {}", config.node_id))
-            .next(format!("make one with 'kraft storage token --node-id {}'", config.node_id)));
+            .next(format!(
+                "make one with {:#}",
+                command!("kraft storage token --node-id {}", config.node_id)
+            )));
     }
     // The key is durable before the token is bound to it.
     let key = files::key_for_token(files, token.claims.id)?;

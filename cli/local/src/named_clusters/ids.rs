@@ -11,7 +11,7 @@ use kraft_admin::access::keys::{SERVERS_KEY, value_of};
 use kraft_admin::access::{properties, resolved_value};
 use kraft_admin::protection::{self, ID_KEY, Level, Sighting};
 use kraft_model::ClusterId;
-use kraft_output::{Context, Failure, notice, visible};
+use kraft_output::{Context, Failure, command, warn};
 
 use super::profiles::{Profile, comparable, names_of_files, path_of, save};
 
@@ -130,7 +130,8 @@ impl Known {
         let evidence = match (&self.identity, self.advertised(sighting)) {
             (Identity::Unknown, Some(address)) => format!(
                 "The cluster at this address has a broker at that profile's address {address}. If it is another \
-                 cluster, let 'kraft clusters test {name}' learn the id of the right one"
+                 cluster, let {:#} learn the id of the right one",
+                command!("kraft clusters test {}", name)
             ),
             _ => format!(
                 "The cluster at this address has that profile's cluster id, {id}. If it only shares the id, as many test \
@@ -162,17 +163,20 @@ impl Known {
         let change =
             format!("cluster '{name}' has the id {expected}, but {id} answers at its address");
         if matches!(self.identity, Identity::Stated(_)) {
-            notice(&visible(&format!("warning: {change}")));
+            // Still true: each change is refused.
+            warn(&change);
             protection::ban(&format!("{change}. Check the address, and {ID_KEY} in the profile"));
         } else if self.level == Ok(Level::Open) && !is_protected {
             // Clusters for development are created anew all the time.
-            notice(&visible(&format!("warning: {change}; the new id is kept from now on")));
+            // Still true: the command works at the profile's address, and no profile protects that cluster.
+            warn(format!("{change}; the new id is kept from now on"));
             self.learn(id);
         } else {
-            notice(&visible(&format!(
-                "warning: {change}. Check the address; if the cluster is new, delete {}",
+            // Still true: the protection of both profiles applies.
+            warn(format!(
+                "{change}. Check the address; if the cluster is new, delete {}",
                 file.display()
-            )));
+            ));
         }
         false
     }
@@ -188,12 +192,13 @@ impl Known {
         if let Err(failure) = save(&id_file(&self.file), &record)
             && self.level != Ok(Level::Open)
         {
-            notice(&visible(&format!(
-                "warning: cannot keep the id of cluster '{}' ({}); put {ID_KEY}={id} into {}",
+            // Still true: this command knows the id, and the addresses stay protected.
+            warn(format!(
+                "cannot keep the id of cluster '{}' ({}); put {ID_KEY}={id} into {}",
                 self.name,
                 failure.reason(),
                 self.file.display()
-            )));
+            ));
         }
     }
 }

@@ -6,4 +6,6 @@ mod profiles;
 
 pub use self::ids::{forget_id, known_id, protect_ids, protector_of};
 pub(crate) use self::profiles::comparable;
-pub use self::profiles::{Profile, is_plain, names, path_of, protect_addresses, save};
+pub use self::profiles::{
+    Profile, follow_profiles, is_plain, names, path_of, protect_addresses, save,
+};

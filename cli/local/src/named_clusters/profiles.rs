@@ -7,18 +7,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::Once;
+use std::time::SystemTime;
 use std::{env, fs};
 
 use kraft_admin::access::keys::{Properties, REGISTRY_KEY, SERVERS_KEY, merged};
 use kraft_admin::access::{properties, resolved_value};
 use kraft_admin::protection::{self, Level};
 use kraft_model::collect::CollectByInsert;
-use kraft_output::{Context, Failure, notice, visible};
+use kraft_output::{Context, Failure, command, warn};
 
 use crate::stored::{self, PRIVATE};
 use kraft_text::HostPort;
-
-use crate::quoting::quoted;
 
 const ADDRESSES: &str = "clusters.properties";
 const PROFILES: &str = "clusters";
@@ -49,7 +48,7 @@ impl Profile {
         let known = if known.is_empty() { "no clusters".to_owned() } else { known.join(", ") };
         Err(Failure::usage(format!("there is no cluster with the name '{name}'"))
             .because(format!("{} has {known}", home()?.display()))
-            .next(format!("add it: kraft clusters add {} -b HOST:PORT", quoted(name))))
+            .next(format!("add it: {}", command!("kraft clusters add {} -b HOST:PORT", name))))
     }
 }
 
@@ -62,6 +61,28 @@ pub(super) fn names_of_files() -> Vec<String> {
     let name =
         |entry: fs::DirEntry| Some(entry.file_name().to_str()?.strip_suffix(ENDING)?.to_owned());
     entries.into_iter().flatten().flatten().filter_map(name).filter(|name| is_plain(name)).collect()
+}
+
+/// Calls `protect` now, and again before a change of the cluster if a profile has changed since: a command may run for days.
+pub fn follow_profiles(
+    protect: impl Fn() -> Result<(), Failure> + Send + 'static,
+) -> Result<(), Failure> {
+    let mut seen = versions();
+    protect()?;
+    protection::before_each_change(move || {
+        if std::mem::replace(&mut seen, versions()) != seen
+            && let Err(failure) = protect()
+        {
+            protection::ban(&format!("a profile cannot be used: {}", failure.reason()));
+        }
+    });
+    Ok(())
+}
+
+/// The time at which each profile was last written.
+fn versions() -> BTreeMap<String, Option<SystemTime>> {
+    let written = |name: &str| path_of(name).ok()?.metadata().ok()?.modified().ok();
+    names_of_files().into_iter().map(|name| (name.clone(), written(&name))).collect_by_insert()
 }
 
 /// Applies the protection of each profile that has one of these brokers or registries, which commas separate.
@@ -151,10 +172,11 @@ fn lines() -> Result<BTreeMap<String, String>, Failure> {
     clusters.retain(|_, brokers| !brokers.is_empty());
     WARNING.call_once(|| {
         for key in settings.keys() {
-            notice(&visible(&format!(
-                "warning: {key} has no effect in {}, which has only addresses; 'kraft clusters add NAME -X KEY=VALUE' writes a profile",
+            // Still true: brokers that need this key refuse the connection.
+            warn(format!(
+                "{key} has no effect in {}, which has only addresses; 'kraft clusters add NAME -X KEY=VALUE' writes a profile",
                 path.display()
-            )));
+            ));
         }
     });
     Ok(clusters)

@@ -5,18 +5,19 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use clap::{Arg, ArgMatches, Command};
+use kraft_admin::protection::{self, Effect, Sighting};
 use kraft_base::faults::Orders;
 use kraft_client::{Client, ClientOptions, Delays};
-use kraft_output::{Failure, note_chosen_cluster, report_delay};
+use kraft_output::{Failure, command, note_chosen_cluster, quoted_path, report_delay};
 use kraft_platform::stand_in::StandIn;
 
 use crate::cluster::{
-    Cluster, SupervisorState, avoid_cuts, faults_dir, is_cluster, refuse_foreign_answers,
+    Cluster, Node, SupervisorState, avoid_cuts, faults_dir, is_cluster, refuse_foreign_answers,
 };
-use crate::quoting::quoted_path;
+use crate::named_clusters::{comparable, protect_ids};
 
 const DEFAULT_DIR: &str = ".kraft";
-pub(super) const DIR_VARIABLE: &str = "KRAFT_DIR";
+const DIR_VARIABLE: &str = "KRAFT_DIR";
 
 /// `--dir`, for all commands that can use a local cluster.
 #[derive(Clone, Debug)]
@@ -26,6 +27,14 @@ pub struct Dir {
     is_named: bool,
     /// It was found in a parent of the working directory.
     is_above: bool,
+}
+
+/// `--yes`, for the commands that can destroy through a local cluster's directory.
+#[derive(Clone, Copy, Debug, Default, clap::Args)]
+pub struct Consent {
+    /// Confirm a destructive change, where a profile would ask or refuse
+    #[arg(long, global = true)]
+    yes: bool,
 }
 
 impl Default for Dir {
@@ -47,6 +56,50 @@ impl Dir {
     /// The place for a new cluster. Like `git init`, `kraft up` does not look above.
     pub fn here(&self) -> &Path {
         if self.is_above { Path::new(DEFAULT_DIR) } else { &self.dir }
+    }
+
+    /// As [`Target::before_change`](super::Target::before_change), for a change of the nodes or their files.
+    pub fn before_change(
+        &self,
+        effect: Effect,
+        what: &str,
+        consent: Consent,
+    ) -> Result<(), Failure> {
+        protect_ids(None);
+        self.identify()?;
+        if consent.yes {
+            protection::consent();
+        }
+        protection::before_change(effect, what, false)
+    }
+
+    /// The same for a fault that loses no data.
+    pub fn before_fault(&self) -> Result<(), Failure> {
+        self.before_change(Effect::Changes, "disturb the cluster", Consent::default())
+    }
+
+    /// Applies the protection of the cluster's id.
+    pub(super) fn identify(&self) -> Result<(), Failure> {
+        if let Some(cluster) = Cluster::load_if_any(&self.dir)? {
+            let (id, brokers) = (&cluster.cluster_id, cluster.bootstrap());
+            protection::sight(&Sighting { id, brokers, is_of_broker: false });
+        }
+        Ok(())
+    }
+
+    /// Whether there are some, and all are of this cluster's nodes.
+    pub(super) fn has_addresses(&self, addresses: &[String]) -> bool {
+        let Ok(Some(cluster)) = Cluster::load_if_any(&self.dir) else { return false };
+        let own = Vec::from_iter(
+            cluster.nodes.iter().flat_map(Node::ports).map(|port| format!("127.0.0.1:{port}")),
+        );
+        !addresses.is_empty() && addresses.iter().all(|address| own.contains(&comparable(address)))
+    }
+
+    /// The directory in which `kraft up` works.
+    #[must_use]
+    pub fn without_search(&self) -> Dir {
+        Dir { dir: self.here().to_owned(), is_above: false, ..*self }
     }
 
     /// The cluster, if it runs.
@@ -74,16 +127,12 @@ impl Dir {
             return Ok(());
         }
         let up = match self.dir.as_os_str() == DEFAULT_DIR {
-            _ if Cluster::load(&self.dir)?.in_containers => "kraft compose up".to_owned(),
-            true => "kraft up".to_owned(),
-            false => format!("kraft up --dir {}", quoted_path(&self.dir)),
+            _ if Cluster::load(&self.dir)?.in_containers => command!("kraft compose up"),
+            true => command!("kraft up"),
+            false => command!("kraft up --dir {}", self.dir.display()),
         };
-        Err(Failure::new(format!("the cluster in '{}' is down", self.dir.display())).next(match up
-            .contains('\'')
-        {
-            true => format!("start it with: {up}"),
-            false => format!("start it with '{up}'"),
-        }))
+        Err(Failure::new(format!("the cluster in '{}' is down", self.dir.display()))
+            .next(format!("start it with {up:#}")))
     }
 
     pub(super) fn cluster_with_brokers(&self) -> Result<Cluster, Failure> {

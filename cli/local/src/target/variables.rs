@@ -2,7 +2,7 @@
 
 use std::env;
 
-use kraft_output::{notice, visible};
+use kraft_output::warn;
 
 pub const SERVER_VARIABLE: &str = "KRAFT_BOOTSTRAP_SERVER";
 pub const NAME_VARIABLE: &str = "KRAFT_CLUSTER";
@@ -25,8 +25,9 @@ pub fn warn_of_remote_variable() {
     if let Some((name, value)) =
         REMOTE_VARIABLES.iter().find_map(|name| Some((name, variable(name)?)))
     {
-        notice(&visible(&format!(
-            "warning: {name} is set, so commands such as 'kraft topics' go to '{value}'; for the local cluster, unset it or pass --dir"
-        )));
+        // Still true: this command works on the local cluster.
+        warn(format!(
+            "{name} is set, so commands such as 'kraft topics' go to '{value}'; for the local cluster, unset it or pass --dir"
+        ));
     }
 }

@@ -63,23 +63,22 @@ pub async fn verify(local: ClusterRef<'_>, depth: Depth) -> Result<Report, Failu
 }
 
 fn read_ledger(local: ClusterRef<'_>, report: &mut Report) -> Ledger {
-    const SUBJECT: &str = "the acknowledged records";
     let dir = ledger_dir(local.dir);
     match Ledger::read(&dir) {
         Ok(ledger) => {
             report.acknowledged.records = Some(0);
             if ledger.is_incomplete {
                 let why = "is damaged, or a broker could not write to it, or a power failure may have taken its last entries together with their records; to begin a new ledger, delete it while the cluster is down";
-                report.cannot_check(SUBJECT, format!("{} {why}", dir.display()));
+                report.cannot_check(report::LEDGER, format!("{} {why}", dir.display()));
             }
             return ledger;
         }
         Err(error) if error.kind() != ErrorKind::NotFound => {
-            report.cannot_check(SUBJECT, format!("cannot read {}: {error}", dir.display()));
+            report.cannot_check(report::LEDGER, format!("cannot read {}: {error}", dir.display()));
         }
         Err(_) => {
             let why = "does not exist: an older kraft ran this cluster, or it was deleted; 'kraft down' and 'kraft up' begin a new one";
-            report.cannot_check(SUBJECT, format!("{} {why}", dir.display()));
+            report.cannot_check(report::LEDGER, format!("{} {why}", dir.display()));
         }
     }
     Ledger::default()

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kraft_output::{Failure, grouped};
+use kraft_output::{Failure, Gap, Waivers, grouped};
 use serde::Serialize;
 
 use super::losses::{Acknowledged, Loss, is_internal};
@@ -10,6 +10,7 @@ use super::losses::{Acknowledged, Loss, is_internal};
 /// The value of `--allow` that lets a check pass although acknowledged records are lost.
 pub const ALLOW_LOSS: &str = "acknowledged-loss";
 
+pub(super) const LEDGER: &str = "the acknowledged records";
 pub(super) const KEPT: &str = "no acknowledged record is lost";
 
 /// The number of violations that are described for each invariant. Further ones are only counted.
@@ -135,17 +136,20 @@ impl Report {
     }
 
     /// The exit code is 3 for a violation, and 1 if something could not be checked.
-    pub fn outcome(&self) -> Result<(), Failure> {
-        if self.violated().any(|row| !self.allows(row)) {
-            return Err(Failure::Violation);
-        }
-        match self.not_checked.iter().find(|it| !it.is_expected) {
-            Some(NotChecked { why, what, .. }) => {
-                let first = what.first().map_or("", String::as_str);
-                Err(Failure::new("cannot verify the cluster").because(format!("{first}: {why}")))
-            }
-            None => Ok(()),
-        }
+    pub fn conclude(&self, waivers: &Waivers) -> Result<(), Failure> {
+        let unexpected = self.not_checked.iter().filter(|it| !it.is_expected);
+        let gaps = unexpected.map(|NotChecked { why, what, .. }| {
+            let first = what.first().map_or("", String::as_str);
+            Gap::new(if first == LEDGER { "ledger" } else { "logs" }, format!("{first}: {why}"))
+        });
+        waivers
+            .judge(self.violated().any(|row| !self.allows(row)), gaps)
+            .conclude("cannot verify the cluster")
+    }
+
+    /// Whether all is checked, and nothing is violated.
+    pub fn is_clean(&self) -> bool {
+        !self.is_violated() && self.not_checked.iter().all(|it| it.is_expected)
     }
 
     fn violated(&self) -> impl Iterator<Item = &Invariant> {
@@ -159,7 +163,7 @@ impl Report {
     /// One line for a pass, or else the violations. Then everything that was not checked.
     pub fn text(&self) -> String {
         let mut text = String::new();
-        if !self.is_violated() && self.outcome().is_ok() {
+        if self.is_clean() {
             text = self.acknowledged.pass() + "\n";
         }
         for row in self.violated() {
@@ -262,9 +266,9 @@ mod tests {
         report.acknowledged.records = Some(200_000);
         assert_eq!(report.text(), "200,000 acknowledged records are all there");
         report.leave_out("the committed metadata", "no controller is running");
-        assert!(report.outcome().is_ok());
+        assert!(report.conclude(&Waivers::default()).is_ok());
         report.cannot_check("t-0", "it has changed");
-        assert!(matches!(report.outcome(), Err(Failure::Reported(_))));
+        assert!(matches!(report.conclude(&Waivers::default()), Err(Failure::Reported(_))));
         assert!(!report.text().contains("all there"), "{}", report.text());
     }
 
@@ -273,9 +277,9 @@ mod tests {
         let rows = vec![(KEPT, "records"), ("logs match", "pairs")];
         let mut report = Report::about(&[("data", rows)]).allowing_loss(true);
         report.check(KEPT, 0, Some("t/0 has lost offset 1".to_owned()));
-        assert!(report.outcome().is_ok());
+        assert!(report.conclude(&Waivers::default()).is_ok());
         report.check("logs match", 1, Some("they differ".to_owned()));
-        assert!(matches!(report.outcome(), Err(Failure::Violation)));
+        assert!(matches!(report.conclude(&Waivers::default()), Err(Failure::Violation)));
     }
 
     #[test]

@@ -23,7 +23,6 @@ use std::thread::JoinHandle;
 
 use self::builtins::Options;
 use self::variables::{Array, Hidden, name_in};
-use crate::Idleness;
 use crate::context::{Context, STDIN, STDOUT, Status, stream};
 use crate::lack::{NOT_FOUND, unsupported};
 use crate::limits::{NESTED_COMMANDS, exceeded};
@@ -248,6 +247,7 @@ impl Shell {
                 self.jobs().push(Some(job));
                 Ok(0)
             }
+            Command::Settle => self.context.settle().map(|()| 0),
             Command::Subshell(command) => Ok(self.subshell().run_to_end(command)),
             Command::Loop { condition, continues_on, body, step } => {
                 self.run_loop(condition, *continues_on, body, step.as_ref())
@@ -289,9 +289,6 @@ impl Shell {
         body: &Command,
         step: Option<&Word>,
     ) -> Status {
-        if condition.begins_with_true() {
-            self.context.image.note_idle(&self.context, Idleness::Looping)?;
-        }
         let mut status = 0;
         while self.run_condition(condition) == continues_on {
             status = self.run(body);
@@ -402,6 +399,8 @@ impl Shell {
             reading_shell.context.streams[STDIN] = stream(pipe);
             writers.push(job);
         }
+        let _reads_for_ever =
+            stages.iter().any(Command::has_endless_loop).then(|| self.context.passive());
         // The end of that shell closes the pipe, which ends a writer that has more to say.
         let last_status = reading_shell.run_to_end(last);
         let statuses = writers.into_iter().map(|job| job.wait(&self.context));

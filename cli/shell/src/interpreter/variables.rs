@@ -80,6 +80,7 @@ impl Shell {
                 | "LINENO" | "PPID",
                 _,
             ) => {
+                // Still true: these variables describe a real shell.
                 self.context.print_to_log(&format!("warning: ${name} is empty in kraft's shell"));
                 return None;
             }

@@ -177,7 +177,10 @@ impl Parser {
 
     fn rest_of_loop(&mut self, continues_on: Outcome) -> Parsed<Command> {
         let condition = self.sequence_until("do")?;
-        let body = self.sequence_until("done")?;
+        let mut body = self.sequence_until("done")?;
+        if continues_on == Outcome::Success {
+            body.mark_if_endless(&condition);
+        }
         Ok(Command::Loop { condition, continues_on, body, step: None })
     }
 

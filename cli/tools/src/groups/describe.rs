@@ -10,7 +10,7 @@ use kraft_model::ErrorCode;
 use kraft_model::collect::CollectByInsert;
 use kraft_output::{line, or_dash};
 
-use super::{Args, warn};
+use super::{Args, remark};
 use crate::fault::{Fault, code};
 use crate::java::Width::{self, AtLeast, Fixed};
 use crate::java::{joined, table};
@@ -49,9 +49,10 @@ impl Args {
             match group.state.as_str() {
                 "Stable" => {}
                 "Empty" => {
-                    warn(&format!("Consumer group '{}' has no active members.", group.group))
+                    remark(&format!("Consumer group '{}' has no active members.", group.group))
                 }
-                _ => warn(&format!("Warning: Consumer group '{}' is rebalancing.", group.group)),
+                // Still true: this is a line of Apache's tool, which describes the group.
+                _ => remark(&format!("Warning: Consumer group '{}' is rebalancing.", group.group)),
             }
             let text = match () {
                 () if self.members => Some(self.members(client, group).await?),

@@ -186,7 +186,7 @@ fn print_error(text: &str) -> Result<(), Failure> {
     line(&format!("\nError: {}", visible(text)))
 }
 
-fn warn(text: &str) {
+fn remark(text: &str) {
     notice(&format!("\n{}", visible(text)));
 }
 

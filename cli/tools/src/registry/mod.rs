@@ -15,7 +15,7 @@ use kraft_admin::http::Server;
 use kraft_admin::signals::Signals;
 use kraft_client::{Client, ClientOptions};
 use kraft_local::target::broker_address;
-use kraft_output::{Context, Failure, line, notice, visible};
+use kraft_output::{Context, Failure, line, notice, visible, warn};
 use kraft_platform::{FileLimit, Socket};
 use kraft_text::HostPort;
 use serde_json::{Value, json};
@@ -99,7 +99,8 @@ fn settings(file: Option<&Path>) -> Result<Properties, Failure> {
             "listeners",
         ];
         if !is_read.iter().chain(&LEVEL).any(|it| key.starts_with(it)) && key != "host.name" {
-            notice(&visible(&format!("warning: {key} has no effect in kraft")));
+            // Still true: a key that asks for logins keeps the registry from opening its port.
+            warn(format!("{key} has no effect in kraft"));
         }
     }
     Ok(settings)

@@ -6,7 +6,7 @@ use std::ffi::OsString;
 use std::str::FromStr;
 
 use kraft_model::metadata::config::nearest;
-use kraft_output::{Failure, notice, visible};
+use kraft_output::{Failure, warn};
 
 use crate::lacking;
 
@@ -132,7 +132,8 @@ impl Flags {
             if nearest(name, meaningful.iter().copied()).is_some() {
                 return Err(unknown(name));
             }
-            notice(&visible(&format!("warning: {name} has no effect in kraft")));
+            // Still true: the command does all that it would do without this option or key.
+            warn(format!("{name} has no effect in kraft"));
         }
         Ok(())
     }

@@ -1,6 +1,6 @@
 //! Redpanda's cluster properties as Kafka's keys.
 
-use kraft_output::{Failure, notice, visible};
+use kraft_output::{Failure, warn};
 use serde_json::{Value, json};
 
 use super::addresses::{Keys, add};
@@ -56,7 +56,8 @@ pub(super) fn has_effect(name: &str) -> bool {
 }
 
 pub(super) fn warn_of(name: &str) {
-    notice(&visible(&format!("warning: Redpanda's {name} has no effect in kraft")));
+    // Still true: the keys for logins and permissions have their effect, and these only tune Redpanda.
+    warn(format!("Redpanda's {name} has no effect in kraft"));
 }
 
 pub(super) struct Properties(Value);
@@ -74,7 +75,7 @@ impl Properties {
                 warn_of(name);
             }
             let is_secret =
-                ["secret", "password", "token", "_key"].iter().any(|it| name.contains(it));
+                !has_effect(name) && kraft_text::is_name_of_secret(&name.to_uppercase());
             all[name] = if is_secret { "[secret]".into() } else { value.clone() };
         }
         Properties(all)

@@ -10,7 +10,7 @@ use kraft_admin::protection;
 use kraft_client::{Client, ClientOptions};
 use kraft_local::named_clusters::{protect_addresses, protect_ids};
 use kraft_local::target::{NAME_VARIABLE, SERVER_VARIABLE};
-use kraft_output::{Failure, notice, visible};
+use kraft_output::{Failure, visible, warn};
 use serde_json::Value;
 use tokio::time::timeout;
 
@@ -70,7 +70,7 @@ impl Target {
         }
         for setting in flags.values(&["-X", "--config-opt"])? {
             let (key, value) =
-                setting.split_once('=').ok_or_else(|| wrong("-X", &setting, "KEY=VALUE"))?;
+                setting.split_once('=').ok_or_else(|| Failure::usage("each -X needs KEY=VALUE"))?;
             // No command here asks the registry.
             if options.insert(key.to_owned(), value.to_owned()).is_none()
                 && !key.starts_with("registry.")
@@ -192,7 +192,8 @@ fn check_krafts_variables() -> Result<(), Failure> {
     }
     // kraft's image has that value.
     if variable(SERVER_VARIABLE).is_some_and(|brokers| brokers != "localhost:9092") {
-        notice(&format!("warning: rpk does not use {SERVER_VARIABLE}, but RPK_BROKERS"));
+        // Still true: Redpanda's rpk chooses its brokers in the same way.
+        warn(format!("rpk does not use {SERVER_VARIABLE}, but RPK_BROKERS"));
     }
     Ok(())
 }

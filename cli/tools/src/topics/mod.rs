@@ -152,6 +152,7 @@ impl Args {
             );
         };
         if name.contains(['.', '_']) {
+            // Still true: this is a line of Apache's tool, and a real collision is refused.
             line(
                 "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could \
                  collide. To avoid issues it is best to use either, but not both.",

@@ -14,7 +14,7 @@ use kraft_client::{
 use kraft_model::ErrorCode;
 use kraft_model::collect::CollectByInsert;
 
-use kraft_output::notice;
+use kraft_output::warn;
 
 /// The longest wait for records, after which deadlines are checked.
 const TICK: Duration = Duration::from_millis(50);
@@ -323,8 +323,9 @@ impl Subscription {
             consumer.reset(reset).await?;
             for ((index, was), now) in before.iter().zip(consumer.positions().values()) {
                 if reports_resets && was != now {
-                    notice(&format!(
-                        "warning: offset {was} is not in the log of {topic}/{index}; going on at {now}"
+                    // Still true: these records are gone, and the command goes on with all that are left.
+                    warn(format!(
+                        "offset {was} is not in the log of {topic}/{index}; going on at {now}"
                     ));
                 }
             }

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use kraft_formats::records::FileRecord;
 use kraft_isolation::{Error, Payloads, Schema};
-use kraft_output::{Failure, notice};
+use kraft_output::{Failure, warn};
 use kraft_schemas::Format;
 use kraft_schemas::wire::framed;
 
@@ -110,8 +110,9 @@ impl Encoder {
         if message.is_none()
             && let Some(other) = schema.further_record_types().unwrap_or_default().first()
         {
-            notice(&format!(
-                "warning: each value is written as the first message of its schema; choose one with --message, such as {other}"
+            // Still true: each value fits that message, or is refused.
+            warn(format!(
+                "each value is written as the first message of its schema; choose one with --message, such as {other}"
             ));
         }
         self.parts[1] = Some(Part { name: "value", id, schema, message });

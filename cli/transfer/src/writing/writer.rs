@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use kraft_client::{Client, Producer, ResourceKind};
 use kraft_formats::moment::{iso, now_ms};
 use kraft_formats::records::FileRecord;
-use kraft_output::{Context, Failure};
+use kraft_output::{Context, Failure, command};
 
 /// No topic is expected to refuse such a record, if it has a key and the present time.
 const SMALL: usize = 512;
@@ -55,7 +55,8 @@ impl Rules {
 
     /// Why the topic may refuse the record, and the cure. The broker decides: a record may fit when it is compressed.
     fn doubt(&self, topic: &str, record: &FileRecord, now_ms: i64) -> Option<(String, String)> {
-        let set = |setting: &str| format!("kraft topics alter {topic} --set {setting}");
+        let set =
+            |setting: &str| command!("kraft topics alter {} --set {}", topic, setting).to_string();
         if record.size() > self.largest {
             return Some((
                 "is too large".to_owned(),

@@ -52,11 +52,15 @@ pub fn check_broker_change(
     Err(Refusal::new(ErrorCode::InvalidRequest, message))
 }
 
-/// Checks a new value of a key for logins. `broker` is empty for the default of all brokers.
+/// Checks a new value of a key without effect. `broker` is empty for the default of all brokers.
 ///
 /// # Errors
 /// INVALID_REQUEST
-pub fn check_login_change(broker: &str, name: &str, value: &str) -> Result<(), Refusal> {
+pub fn check_unused_change(broker: &str, name: &str, value: &str) -> Result<(), Refusal> {
+    if let Some(why) = super::unused::refusal(name, value) {
+        let message = format!("{name} would have no effect in kraft: {why}");
+        return Err(Refusal::new(ErrorCode::InvalidRequest, message));
+    }
     let Some(key) = super::alterable(name).filter(|_| name.starts_with("sasl.")) else {
         return Ok(());
     };

@@ -17,7 +17,6 @@ pub const DESCRIBED: &[(&str, Kind, Option<&str>)] = &[
     ("alter.log.dirs.replication.quota.window.size.seconds", INT, Some("1")),
     ("background.threads", INT, Some("10")),
     ("client.quota.callback.class", Class, None),
-    ("config.providers", List, Some("")),
     ("controller.quorum.append.linger.ms", INT, Some("25")),
     ("controller.quorum.election.backoff.max.ms", INT, Some("1000")),
     ("controller.quorum.fetch.snapshot.max.bytes", INT, Some("1048576")),

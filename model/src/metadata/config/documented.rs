@@ -1,7 +1,7 @@
 //! Tests that docs/configuration.md has the private table of node keys without effect.
 //! `tests/tests/tidy/keys.rs` writes and tests its other tables.
 
-use super::unused::{UNUSED, Unused};
+use super::unused::{PROTECTING, UNUSED, Unused};
 
 const PAGE: &str = include_str!("../../../../docs/configuration.md");
 
@@ -15,7 +15,9 @@ fn the_page_has_the_keys_without_effect() {
         let names: Vec<String> = unused.names.iter().map(name).collect();
         format!("| {} | {} |\n", names.join(", "), unused.why)
     };
-    let rows: String = UNUSED.iter().map(row).collect();
-    let table = format!("|---|---|\n{rows}<!-- end of unused nodes -->");
-    assert!(PAGE.contains(&table), "docs/configuration.md should have:\n{table}");
+    for (keys, subject) in [(UNUSED, "unused"), (PROTECTING, "refused")] {
+        let rows: String = keys.iter().map(row).collect();
+        let table = format!("|---|---|\n{rows}<!-- end of {subject} nodes -->");
+        assert!(PAGE.contains(&table), "docs/configuration.md should have:\n{table}");
+    }
 }

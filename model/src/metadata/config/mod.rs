@@ -31,7 +31,7 @@ use crate::limits::MAX_CONFIG_VALUE;
 
 use super::{Refusal, ResourceKind};
 
-pub use broker_changes::{check_broker_change, check_login_change};
+pub use broker_changes::{check_broker_change, check_unused_change};
 pub use described::DESCRIBED;
 pub use group_keys::{
     CLIENT_METRICS_KEYS, CONSUMER_HEARTBEAT_INTERVAL, CONSUMER_SESSION_TIMEOUT, GROUP_KEYS,

@@ -43,7 +43,8 @@ pub const NODE_KEYS: &[NodeKey] = &[
     unset("process.roles", Kind::ListOf(ROLES), "The roles of this process: broker, controller, or both."),
     unset("node.id", Kind::Int(0, INT), "The id of this node. No other broker or controller of the cluster can have it."),
     unset("broker.id", Kind::Int(0, INT), "The older name of node.id."),
-    unset("broker.rack", Kind::Text, "The broker's rack. The replicas of a partition are spread over racks."),
+    unset("broker.rack", Kind::Text, "The node's rack. The replicas of a partition are spread over racks. 'kraft durability' also reads that of a controller."),
+    key("config.providers", Kind::List, "", "The providers whose placeholders the node replaces in its other keys: env, file and directory."),
 
     // Directories.
     unset("log.dirs", Kind::List, "The directories of the partitions' logs, comma-separated."),

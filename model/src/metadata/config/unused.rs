@@ -1,7 +1,7 @@
-//! Kafka's keys without effect in kraft, from all releases of Kafka. A file with them works, with a
-//! warning for each, and those that can be changed while brokers run can still be changed.
+//! Kafka's keys without effect in kraft, from all releases of Kafka. A file with keys that only tune works, with a
+//! warning for each, and those that can be changed while brokers run can still be changed. Keys that protect are refused.
 
-use super::Kind;
+use super::{DESCRIBED, Kind};
 
 /// Keys with a common reason.
 pub(super) struct Unused {
@@ -15,7 +15,20 @@ pub(super) struct Unused {
 /// defaults of topics have their reason in [`super::TOPIC_KEYS`].
 pub fn why(name: &str) -> Option<&'static str> {
     let is_it = |known: &&str| *known == name || (known.ends_with('.') && name.starts_with(*known));
-    UNUSED.iter().find(|unused| unused.names.iter().any(is_it)).map(|it| it.why)
+    PROTECTING.iter().chain(UNUSED).find(|unused| unused.names.iter().any(is_it)).map(|it| it.why)
+}
+
+/// Why a node does not take this value of a key without effect: it asks for a protection that kraft would not give.
+pub fn refusal(name: &str, value: &str) -> Option<&'static str> {
+    let of_listener = name.starts_with("listener.name.");
+    let is_it = |known: &&str| match known.strip_prefix(ANY_LISTENER) {
+        Some(ending) => of_listener && name.ends_with(ending),
+        None => name == *known || of_listener && name.ends_with(&format!(".{known}")),
+    };
+    let protecting = PROTECTING.iter().find(|keys| keys.names.iter().any(is_it))?;
+    let is_default =
+        |key: &(&str, Kind, Option<&str>)| is_it(&key.0) && key.2 == Some(value.trim());
+    (!value.trim().is_empty() && !DESCRIBED.iter().any(is_default)).then_some(protecting.why)
 }
 
 /// One of these keys that Kafka can change while brokers run.
@@ -28,6 +41,23 @@ pub struct Alterable {
 const fn alterable(name: &'static str, kind: Kind) -> Alterable {
     Alterable { name, kind }
 }
+
+const ANY_LISTENER: &str = "listener.name.NAME";
+
+/// The classes that check logins are not here, because they count only for a mechanism that a listener uses.
+#[rustfmt::skip]
+pub(super) const PROTECTING: &[Unused] = &[
+    Unused { why: "kraft runs no Java classes; ACLs limit who creates and changes topics", names: &[
+        "alter.config.policy.class.name", "create.topic.policy.class.name",
+    ] },
+    Unused { why: "kraft runs no Java classes; ssl.principal.mapping.rules names the users of certificates", names: &["principal.builder.class"] },
+    Unused { why: "kraft has its own implementation of TLS", names: &["security.providers", "ssl.engine.factory.class"] },
+    Unused { why: "'kraft quotas' sets the quotas of clients", names: &["client.quota.callback.class", "quota.consumer.default", "quota.producer.default"] },
+    Unused { why: "all addresses and listeners have the limits of the broker", names: &[
+        "listener.name.NAME.max.connection.creation.rate", "listener.name.NAME.max.connections", "max.connections.per.ip.overrides",
+    ] },
+    Unused { why: "new replicas go to every directory of log.dirs", names: &["cordoned.log.dirs"] },
+];
 
 #[rustfmt::skip]
 pub(super) const UNUSED: &[Unused] = &[
@@ -50,12 +80,9 @@ pub(super) const UNUSED: &[Unused] = &[
         "alter.log.dirs.replication.quota.", "replica.alter.log.dirs.io.max.bytes.per.second",
     ] },
     Unused { why: "throttled replication is not measured in windows", names: &["replication.quota."] },
-    Unused { why: "'kraft quotas' sets the quotas of clients", names: &["client.quota.", "quota.consumer.default", "quota.producer.default"] },
+    Unused { why: "'kraft quotas' sets the quotas of clients", names: &["client.quota."] },
     Unused { why: "there is no tiered storage", names: &["follower.fetch.last.tiered.offset.enable", "remote.", "rlmm.", "rsm."] },
-    Unused { why: "kraft runs no Java classes", names: &[
-        "alter.config.policy.class.name", "create.topic.policy.class.name",
-    ] },
-    Unused { why: "placeholders such as ${file:...} are not replaced", names: &["config.providers", "config.providers."] },
+    Unused { why: "only a node's own configuration has placeholders, and they may read any file or variable", names: &["config.providers."] },
     Unused { why: "kraft's metrics are at metrics.listener", names: &[
         "auto.include.jmx.reporter", "kafka.csv.metrics.", "kafka.metrics.", "metric.reporters", "metrics.", "telemetry.",
     ] },
@@ -63,9 +90,8 @@ pub(super) const UNUSED: &[Unused] = &[
         "internal.metadata.", "metadata.log.max.snapshot.interval.ms", "metadata.log.segment.",
         "metadata.max.idle.interval.ms", "metadata.max.retention.",
     ] },
-    Unused { why: "a log directory is in use until it fails, and then offline at once", names: &["cordoned.log.dirs", "log.dir.failure.timeout.ms"] },
+    Unused { why: "a log directory is in use until it fails, and then offline at once", names: &["log.dir.failure.timeout.ms"] },
     Unused { why: "a log with a flush interval is synced before each acknowledgement", names: &["log.flush.scheduler.interval.ms"] },
-    Unused { why: "all addresses have the same limit", names: &["max.connections.per.ip.overrides"] },
     Unused { why: "kraft chooses its threads, buffers and delays itself", names: &[
         "background.threads", "controller.performance.", "controller.quorum.append.linger.ms",
         "controller.quorum.election.backoff.max.ms",
@@ -155,6 +181,18 @@ mod tests {
     }
 
     #[test]
+    fn a_key_that_protects_is_refused_unless_it_has_kafkas_default() {
+        let builder = "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder";
+        for name in ["principal.builder.class", "listener.name.a.b.principal.builder.class"] {
+            assert!(refusal(name, "my.Builder").is_some(), "{name}");
+            assert_eq!([refusal(name, builder), refusal(name, " ")], [None; 2], "{name}");
+        }
+        assert!(refusal("listener.name.outside.max.connections", "5").is_some());
+        assert_eq!(refusal("listener.name.outside.num.network.threads", "5"), None);
+        assert_eq!(refusal("max.connections", "5"), None);
+    }
+
+    #[test]
     fn every_alterable_key_without_effect_has_a_reason_and_no_other_row() {
         for Alterable { name, .. } in ALTERABLE {
             assert!(why(name).is_some() && node_key(name).is_none(), "{name}");
@@ -163,7 +201,7 @@ mod tests {
             assert!(why(name).is_some() && node_key(name).is_none(), "{name}");
             assert_eq!(default.map_or(Ok(()), |it| kind.check(it)), Ok(()), "{name}");
         }
-        for name in UNUSED.iter().flat_map(|unused| unused.names) {
+        for name in UNUSED.iter().chain(PROTECTING).flat_map(|unused| unused.names) {
             assert!(node_key(name).is_none(), "{name} has an effect");
         }
     }

@@ -7,6 +7,7 @@ use kraft_storage::clock::now_ms;
 use serde_json::Value;
 
 use kraft_text::date::iso;
+use kraft_text::printable;
 
 /// Longer texts are cut, because clients choose most of them.
 pub const TEXT_BYTES: usize = 1024;
@@ -72,7 +73,7 @@ fn object(event: &str, fields: Details) -> String {
     let fields =
         fields.into_iter().map(|(name, value)| format!(r#","{name}":{}"#, cut(name, value)));
     let (time, fields) = (iso(now_ms()), fields.collect::<String>());
-    format!(r#"{{"time":"{time}","event":"{event}"{fields}}}"#) + "\n"
+    printable(&format!(r#"{{"time":"{time}","event":"{event}"{fields}}}"#)) + "\n"
 }
 
 fn cut(field: &str, mut value: Value) -> Value {
@@ -87,6 +88,12 @@ fn cut(field: &str, mut value: Value) -> Value {
 
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn no_name_can_command_a_terminal() {
+        let line = super::object("allowed", vec![("name", "a\u{9b}\u{202e}\x1b".into())]);
+        assert!(line.ends_with("\"a\\u009b\\u202e\\u001b\"}\n"), "{line}");
+    }
+
     #[test]
     fn a_client_id_cannot_make_a_line_long() {
         let fields = vec![("client_id", "\x01".repeat(1024).into())];

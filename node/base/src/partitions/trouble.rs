@@ -18,7 +18,9 @@ pub enum Trouble {
     Full { dir: String, minimum: u64 },
     /// The leader has held the records from `from` on for long, because `by` has not stored them.
     Held { id: TopicPartition, from: Offset, by: NodeId },
-    /// Clients wait for an internal topic that the controller refuses. It lacks so many brokers, if that is the reason.
+    /// This member of an ISR has stopped to fetch from the leader. A write would wait for it.
+    Silent(NodeId),
+    /// Clients wait for a topic that the controller refuses. It lacks so many brokers, if that is the reason.
     Uncreated { topic: String, missing_brokers: usize, why: String },
     /// Q15: the log of this active controller does not continue the broker's copy of the metadata.
     NotContinued(NodeId),

@@ -17,8 +17,13 @@ pub(crate) struct SignsOfLife {
 
 impl SignsOfLife {
     pub(crate) fn new(fetch_wait: Duration, lag_time: Duration, now: Instant) -> SignsOfLife {
-        let at_rest = fetch_wait.max(lag_time / SIGNS);
+        let at_rest = interval_at_rest(fetch_wait, lag_time);
         SignsOfLife { after_change: fetch_wait, at_rest, changed: now, next: now }
+    }
+
+    /// A follower that is silent for so long has missed two signs.
+    pub(crate) fn overdue(fetch_wait: Duration, lag_time: Duration) -> Duration {
+        interval_at_rest(fetch_wait, lag_time) * 5 / 2
     }
 
     pub(crate) fn note_change(&mut self, now: Instant) {
@@ -33,6 +38,10 @@ impl SignsOfLife {
         }
         self.next
     }
+}
+
+fn interval_at_rest(fetch_wait: Duration, lag_time: Duration) -> Duration {
+    fetch_wait.max(lag_time / SIGNS)
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 
 use kraft_config::{HIDDEN, is_secret};
 use kraft_model::metadata::config::{
-    check_broker_change, check_group, check_login_change, is_foreign, without_effect,
+    check_broker_change, check_group, check_unused_change, is_foreign, without_effect,
 };
 use kraft_model::metadata::{ConfigChange, ConfigOp, Refusal, ResourceKind};
 use proto_kafka::messages::{
@@ -183,7 +183,7 @@ fn check_broker(call: &Call, change: &Granted<ConfigChange>) -> Result<(), Refus
     }
     for (name, op) in &change.ops {
         if let ConfigOp::Set(value) | ConfigOp::Append(value) = op {
-            check_login_change(resource, name, value)?;
+            check_unused_change(resource, name, value)?;
         }
     }
     let stored = |of, key: &str| cluster.configs(change).image.config(change.kind, of, key);

@@ -12,6 +12,7 @@ use kraft_messages::{
     DescribeConfigsSynonym,
 };
 use kraft_model::ErrorCode;
+use kraft_model::NodeId;
 use kraft_model::metadata::config::{Kind, without_effect};
 use kraft_model::metadata::{Refusal, ResourceKind};
 
@@ -126,7 +127,19 @@ fn describe(
         TOPIC if configs.image.topic_named(name).is_none() => Err(no_topic(name)),
         TOPIC => Ok(described_keys::of_topic(configs, name, wanted)),
         BROKER if name.is_empty() => Ok(described_keys::of_all_brokers(configs, wanted)),
-        BROKER => check_own(call, name).map(|()| described_keys::of_this_broker(configs, wanted)),
+        BROKER => match check_own(call, name) {
+            Ok(()) => Ok(described_keys::of_this_broker(configs, wanted)),
+            // Clients cannot reach a node that is only a controller.
+            Err(refusal) => {
+                let id = name
+                    .parse()
+                    .ok()
+                    .map(NodeId)
+                    .filter(|id| !configs.image.brokers.contains_key(id));
+                let settings = id.and_then(|id| call.controller_settings(id)).ok_or(refusal)?;
+                Ok(described_keys::of_controller(settings, wanted))
+            }
+        },
         LOGGERS => check_own(call, name).map(|()| loggers::describe(call, wanted)),
         _ if name.is_empty() => Err(invalid("the name must not be empty")),
         other => Ok(described_keys::of_resource(configs, kind(other)?, name, wanted)),

@@ -1,13 +1,14 @@
 //! The keys of a resource as Kafka describes them: each with its value, and with the places that set it (KIP-226).
 
+use kraft_base::quorum_view::ControllerSettings;
 use kraft_config::effective::{Effective, Source};
 use kraft_config::is_secret;
 use kraft_model::metadata::ResourceKind;
 use kraft_model::metadata::config::unused::{self, ALTERABLE};
 use kraft_model::metadata::config::{
     Change, DESCRIBED, HIDDEN_TOPIC_KEYS, Kind, MIN_ISR_OF_ONE_IS_CHOSEN, REMOVED_TOPIC_KEYS,
-    ResourceKey, TOPIC_KEYS, TopicKey, is_foreign, listener_key, node_key, node_keys,
-    resource_keys, without_effect,
+    ResourceKey, TOPIC_KEYS, TopicKey, UNCLEAN_LEADER_ELECTION, is_foreign, listener_key, node_key,
+    node_keys, resource_keys, without_effect,
 };
 
 /// A place that sets a key: the name that it uses, the value, and the number of the source.
@@ -103,6 +104,17 @@ pub(super) fn of_this_broker(configs: Effective<'_>, wanted: Wanted<'_>) -> Vec<
     names.dedup();
     let names = names.into_iter().filter(|name| is_shown(name) && wanted(name));
     names.map(|name| of_broker(name, synonyms(configs, name))).collect()
+}
+
+/// The keys that a controller has told this broker.
+pub(super) fn of_controller(settings: ControllerSettings, wanted: Wanted<'_>) -> Vec<Described> {
+    let unclean = (UNCLEAN_LEADER_ELECTION, settings.allows_unclean_elections.to_string());
+    let all = settings.rack.map(|rack| ("broker.rack", rack)).into_iter().chain([unclean]);
+    let describe = |(name, value): (&str, String)| Described {
+        is_read_only: true,
+        ..of_broker(name, vec![(name.to_owned(), value, Source::Static as i8)])
+    };
+    all.filter(|(name, _)| wanted(name)).map(describe).collect()
 }
 
 /// The default of all brokers has only what was set there.

@@ -82,6 +82,9 @@ fn entry<'a>(
             let entry = TroubleEntry::default().with_kind(TroubleEntry::UNCREATED);
             Some(entry.with_name(string(topic)).with_from(*missing_brokers as i64).with_reason(why))
         }
+        Trouble::Silent(follower) => {
+            Some(TroubleEntry::default().with_kind(TroubleEntry::SILENT).with_to(follower.0.into()))
+        }
         Trouble::NotContinued(controller) => {
             let entry = TroubleEntry::default().with_kind(TroubleEntry::NOT_CONTINUED);
             Some(entry.with_to(controller.0.into()))

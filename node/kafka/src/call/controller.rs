@@ -46,15 +46,13 @@ fn refusal(response: &Response) -> Refusal {
             "the request or its response is too large for the controller: check which changes were made, and \
              split the request",
         ),
-        Response::Denied(code @ ErrorCode::RequestTimedOut) => {
-            Refusal::new(*code, "the request's timeout is 0, so nothing was changed")
-        }
         Response::Denied(code) => Refusal::from(*code),
         _ => no_result(),
     }
 }
 
-/// A request waits at least so long for its turn, and then for its response.
+/// A request waits at least so long for its turn, and then for its response. With a timeout of 0 Kafka changes nothing, and
+/// librdkafka reports success.
 const SHORTEST_WAIT: Duration = Duration::from_secs(1);
 
 /// The controller's response lacks the result of an item.
@@ -80,9 +78,6 @@ impl Call {
 
     /// Sends a client's request. If the cluster has ACLs, the controller checks them again (A46).
     async fn send(&self, request: Request, timeout: Duration) -> Response {
-        if timeout.is_zero() {
-            return Response::Denied(ErrorCode::RequestTimedOut);
-        }
         self.audit_changes(&request);
         let client = &self.context.client;
         let request = match &self.config().access {

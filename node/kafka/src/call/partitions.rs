@@ -8,7 +8,9 @@ use kraft_base::partitions::{
     FetchItem, FetchSpec, Fetched, FileRanges, ListOffset, ListedOffset, LogDirInfo, ProduceItem,
     ProduceOrder, Produced, Trouble, Waits, Watch,
 };
+use kraft_base::quorum_view::ControllerSettings;
 use kraft_base::registry::{Checked, Misfit};
+use kraft_model::NodeId;
 use kraft_model::metadata::Refusal;
 use kraft_model::mirror::IdRange;
 use kraft_model::quota::QuotaKind;
@@ -249,5 +251,9 @@ impl Call {
     /// What stops this broker's clients.
     pub async fn troubles(&self, _: Granted<WholeCluster>) -> Vec<Trouble> {
         self.context.backend.troubles().await
+    }
+
+    pub(crate) fn controller_settings(&self, controller: NodeId) -> Option<ControllerSettings> {
+        self.context.backend.controller_settings(controller)
     }
 }

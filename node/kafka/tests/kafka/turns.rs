@@ -100,13 +100,13 @@ fn a_request_for_the_controller_waits_for_a_turn_of_its_user_and_not_for_those_o
 }
 
 #[test]
-fn a_request_with_a_timeout_of_zero_changes_nothing() {
+fn a_request_with_a_timeout_of_zero_is_carried_out() {
     run(async {
         let backend = FakeBackend::new();
         let request = CreateTopicsRequest::sample(7).with_timeout_ms(0);
         let response = Client::connect(&backend).call(&request, 7).await;
-        assert_eq!(response.topics[0].error_code, kraft_model::ErrorCode::RequestTimedOut.code());
-        assert_eq!(backend.reached(), [""; 0]);
+        assert_eq!(response.topics[0].error_code, 0);
+        assert_eq!(backend.reached(), ["controller"]);
     });
 }
 

@@ -135,6 +135,7 @@ fn hello() -> Hello {
         ticket: 0,
         received: 0,
         commit_point: None,
+        settings: None,
     }
 }
 

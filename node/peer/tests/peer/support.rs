@@ -32,6 +32,7 @@ pub fn local(node: i32, incarnation: u128, endpoint: (String, u16)) -> LocalPeer
         incarnation: Incarnation(incarnation),
         endpoint,
         credentials: None,
+        settings: None,
     }
 }
 

@@ -18,8 +18,8 @@ const STORED_LEVEL: &str = "compatibilityLevel";
 /// It has this name in a `PUT`, and in the response to that.
 const REQUESTED_LEVEL: &str = "compatibility";
 const POLICY: &str = "compatibilityPolicy";
-/// The log has so much of an unknown name.
-const LOGGED_CHARACTERS: usize = 100;
+/// An error has so much of an unknown name.
+const QUOTED_CHARACTERS: usize = 100;
 
 /// A setting that is stored as the client has sent it.
 struct Setting {
@@ -35,9 +35,6 @@ const SETTINGS: [Setting; 6] = [
     Setting { name: "defaultRuleSet", has_right_type: Json::is_object },
     Setting { name: "overrideRuleSet", has_right_type: Json::is_object },
 ];
-/// These settings are refused, while other unknown ones only cause a warning. Without their effect a client
-/// would get other schemas or verdicts than it expects.
-const UNSUPPORTED: [&str; 2] = ["alias", "compatibilityGroup"];
 
 /// The level that is in force for a scope.
 pub(super) fn compatibility_level(registry: &Registry, scope: &str) -> Level {
@@ -81,19 +78,6 @@ pub(super) fn config(request: Request<'_>, scope: &str, verb: Verb) -> Result<Pl
             body.retain(|_, given| !given.is_null());
             let wanted = wanted_settings(&body)?;
             let mut echo = settings_members(&wanted);
-            let is_known = |name: &str| {
-                name == REQUESTED_LEVEL || wanted.contains_key(name) || UNSUPPORTED.contains(&name)
-            };
-            let ignored = Vec::from_iter(body.keys().filter(|name| !is_known(name)));
-            if let Some(first) = ignored.first() {
-                let first = String::from_iter(first.chars().take(LOGGED_CHARACTERS));
-                tracing::warn!(
-                    scope,
-                    first,
-                    "the schema registry ignores settings that it does not have"
-                );
-                echo.insert("ignored".to_owned(), json!(ignored));
-            }
             let level_in_force = compatibility_level(registry, scope).name();
             let level = echo.remove(STORED_LEVEL).unwrap_or_else(|| level_in_force.into());
             echo.insert(REQUESTED_LEVEL.to_owned(), level);
@@ -114,11 +98,17 @@ fn shown_settings(Request { registry, call, .. }: Request<'_>, scope: &str) -> J
 }
 
 fn wanted_settings(body: &Map<String, Json>) -> Result<Settings, Error> {
-    for name in UNSUPPORTED {
-        if body.get(name).is_some_and(|given| given != "") {
-            let message = format!("kraft's registry does not support the setting '{name}'");
-            return Err(Error::new(code::OPERATION_NOT_PERMITTED, message));
-        }
+    // Without the effect of a setting, a client would get other schemas or verdicts than it expects.
+    let is_known = |name: &str| {
+        [REQUESTED_LEVEL, POLICY].contains(&name)
+            || SETTINGS.iter().any(|setting| setting.name == name)
+    };
+    if let Some((name, _)) =
+        body.iter().find(|(name, given)| !is_known(name) && *given != "" && *given != false)
+    {
+        let name = String::from_iter(name.chars().take(QUOTED_CHARACTERS));
+        let message = format!("kraft's registry does not support the setting '{name}'");
+        return Err(Error::new(code::OPERATION_NOT_PERMITTED, message));
     }
     let mut settings = Settings::new();
     if let Some(given) = body.get(REQUESTED_LEVEL) {

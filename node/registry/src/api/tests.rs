@@ -370,7 +370,7 @@ fn protobuf_has_one_id_in_all_spellings_with_the_same_indexes() {
 }
 
 #[test]
-fn a_lenient_policy_is_stored_and_an_unknown_setting_is_named() {
+fn a_lenient_policy_is_stored_and_an_unknown_setting_is_refused() {
     let mut story = Story::default();
     let with = |properties: Json| json!({"schemaType": "JSON", "schema": json!({"properties": properties}).to_string()});
     let second = with(json!({"added": {"type": "string"}}));
@@ -380,9 +380,9 @@ fn a_lenient_policy_is_stored_and_an_unknown_setting_is_named() {
         story.call("PUT /config", json!({"compatibilityPolicy": "lax"}))["error_code"],
         42203
     );
-    let echo =
-        story.call("PUT /config", json!({"compatibilityPolicy": "lenient", "normalise": true}));
-    assert_eq!(echo["ignored"], json!(["normalise"]));
+    let misspelt = story.call("PUT /config", json!({"compatibilityLevel": "FULL"}));
+    assert_eq!(misspelt["error_code"], 42205);
+    story.call("PUT /config", json!({"compatibilityPolicy": "lenient", "alias": ""}));
     assert_eq!(story.compacted().register("a/versions", second), Ok((2, 2)));
 }
 

@@ -16,11 +16,13 @@ use kraft_base::partitions::{
     FetchItem, FetchSpec, Fetched, FetchedItem, FileRanges, ListOffset, ListedOffset, LogDirInfo,
     ProduceItem, ProduceOrder, Produced, Question, Trouble, Waits, Watch,
 };
+use kraft_base::quorum_view::ControllerSettings;
 use kraft_base::quorum_view::QuorumView;
 use kraft_base::registry::{Checked, Misfit};
 use kraft_base::secure::sasl::Logins;
 use kraft_base::shares::Shares;
 use kraft_config::NodeConfig;
+use kraft_model::NodeId;
 use kraft_model::access::Client;
 use kraft_model::metadata::{Broker, Image, NewTopic, Refusal, Request, Response};
 use kraft_model::raft::{VoterChange, VoterChangeError};
@@ -208,6 +210,7 @@ impl Backend for FaultyBackend {
         fn change_voters(change: VoterChange, endpoints: Vec<VoterEndpoint>, timeout: Duration)
             -> LocalBoxFuture<'_, Result<(), VoterChangeError>>;
         fn log_dirs() -> LocalBoxFuture<'_, Vec<LogDirInfo>>;
+        fn controller_settings(controller: NodeId) -> Option<ControllerSettings>;
         fn troubles() -> LocalBoxFuture<'_, Vec<Trouble>>;
         fn note_refused_topic(topic: NewTopic, refusal: Refusal) -> ();
     }

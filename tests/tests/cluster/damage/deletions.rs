@@ -40,8 +40,9 @@ fn a_broker_from_a_backup_does_not_bring_a_deleted_group_back() {
     let settings = "--set offsets.topic.num.partitions=1 --set log.cleaner.backoff.ms=100";
     let kafka = Operator::up(&format!("--controllers 1 --brokers 3 {settings}"));
     kafka.create("2,3,4", "");
-    let commit =
-        |group| kafka.run(&format!("groups reset-offsets {group} --topic t --to-earliest"));
+    let commit = |group| {
+        kafka.run(&format!("groups reset-offsets {group} --topic t --to-earliest --create"))
+    };
     commit("deleted");
     let (data, backup) = (kafka.data(2), kafka.0.dir.path().join("backup"));
     kafka.run("wait");

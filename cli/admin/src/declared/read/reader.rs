@@ -42,7 +42,11 @@ impl Reader {
             let why = format!("there are more than {MOST_TOPICS} topics, the limit for one run");
             return Err(Mistake { line, why });
         }
-        match topics.insert(name.to_owned(), topic) {
+        // As for Strimzi, a resource that is not managed does not compete with another one.
+        if topic.is_unmanaged && topics.contains_key(name) {
+            return Ok(());
+        }
+        match topics.insert(name.to_owned(), topic).filter(|earlier| !earlier.is_unmanaged) {
             Some(Topic { place, .. }) => Err(Mistake {
                 line,
                 why: format!("topic '{name}' is declared already, in {place}"),

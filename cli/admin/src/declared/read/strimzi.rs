@@ -74,6 +74,8 @@ impl Manifests {
         }
         let nothing = Node { line: resource.line, tag: String::new(), content: Content::Null };
         let spec = Fields::of(resource, "a KafkaTopic", &keys)?.get("spec").unwrap_or(&nothing);
+        // Strimzi skips such a resource. It may also be what is left of a file that was cut off.
+        let has_no_spec = matches!(spec.content, Content::Null);
         let keys = ["topicName", "partitions", "replicas", "config"];
         let spec = Fields::of(spec, "the spec of a KafkaTopic", &keys)?;
         // Kubernetes takes a key without a value for one that is missing.
@@ -95,7 +97,8 @@ impl Manifests {
                 Some(Node { content: Content::Null, .. }) => None,
                 Some(config) => Some(settings(reader, config)?),
             },
-            is_unmanaged: annotation("strimzi.io/managed") == Some("false")
+            is_unmanaged: has_no_spec
+                || annotation("strimzi.io/managed") == Some("false")
                 || annotation("strimzi.io/pause-reconciliation")
                     .is_some_and(|value| value.eq_ignore_ascii_case("true")),
             place: reader.place(resource.line),
@@ -125,6 +128,13 @@ fn settings(reader: &Reader, config: &Node) -> Result<BTreeMap<String, Placed<St
     for Entry { key, line, value } in config.entries("config")? {
         let value = match &value.content {
             Content::Null => continue,
+            // Kubernetes reads YAML 1.1.
+            Content::Plain(text) if ["yes", "on"].contains(&&*text.to_lowercase()) => {
+                true.to_string()
+            }
+            Content::Plain(text) if ["no", "off"].contains(&&*text.to_lowercase()) => {
+                false.to_string()
+            }
             Content::Plain(text) => whole_number(text).unwrap_or(text.clone()),
             _ => texts(value, key).map_err(|mistake| Mistake { line: *line, ..mistake })?.join(","),
         };

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use kraft_isolation::{Schema, Source, Workers};
 use kraft_model::collect::CollectByInsert;
-use kraft_output::{Failure, notice, visible};
+use kraft_output::{Failure, notice, visible, warn};
 use kraft_platform::stand_in::{canonicalize, locate};
 use kraft_schemas::{Format, Link, collect_imports};
 
@@ -58,7 +58,8 @@ impl SchemaFile {
     pub fn warn(&self) {
         let unknown = |why| vec![format!("kraft cannot tell whether it can check records: {why}")];
         for warning in self.schema.warnings().unwrap_or_else(unknown) {
-            notice(&visible(&format!("warning: '{}': {warning}", shown(self.path()))));
+            // Still true: the schema is stored and compared as it is written.
+            warn(format!("'{}': {warning}", shown(self.path())));
         }
     }
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-use kraft_output::{Context, Failure, notice, visible};
+use kraft_output::{Context, Failure, warn};
 use kraft_platform::stand_in::{canonicalize, is_in_reach, locate};
 use kraft_schemas::{Format, Link, Need};
 
@@ -227,9 +227,8 @@ impl Search {
                         self.texts.read(&file, Some(Format::Json))?.interface(&file)?.names.first()
                 {
                     let (name, file) = (&need.name, shown(&file));
-                    notice(&visible(&format!(
-                        "warning: '{file}' is taken for '{name}', although its $id is '{id}'"
-                    )));
+                    // Still true: the reference names this file, and the registration has its content.
+                    warn(format!("'{file}' is taken for '{name}', although its $id is '{id}'"));
                 }
                 return Ok(Some(file));
             }

@@ -42,6 +42,7 @@ impl TestFile {
                 || (Given { name: key.to_owned(), values }).has_secret()
             {
                 let line = line_of(document.key(key).and_then(|key| key.span()), document.raw());
+                // Still true: the file is the user's own, and no output shows the value.
                 notice(&format!(
                     "warning: line {line} of '{}' seems to have a secret. Export it as a variable, and name that in 'secrets'",
                     path.display()

@@ -336,7 +336,6 @@ impl<'a> Trial<'a> {
     }
 }
 
-/// Returns the cluster's registry, unless the user's variables name another one.
 fn own_registry(Ephemeral { dir, cluster, .. }: &Ephemeral) -> Option<Service> {
     let (_, url) = cluster.registry_variables(dir).pop()?;
     Some(Service::registry(Address::find(&url).ok()?.port))

@@ -141,12 +141,10 @@ impl Wiring {
         let mut redirections = BTreeMap::new();
         redirections.extend(self.services.iter().map(|service| (service.name.clone(), 1)));
         let registry = REGISTRY_VARIABLES.map(|name| (name, "http://127.0.0.1:0".to_owned()));
-        let has_own_registry =
-            REGISTRY_VARIABLES.iter().any(|name| std::env::var_os(name).is_some());
         self.variables(&Setting {
             dir: Path::new("/scenario"),
             brokers: &["127.0.0.1:0".to_owned()],
-            others: if has_own_registry { &[] } else { &registry },
+            others: &registry,
             copy_number: 1,
             port,
             redirections: &redirections,

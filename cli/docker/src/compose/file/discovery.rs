@@ -5,7 +5,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use kraft_formats::input::{FileLimit, read_text_with};
-use kraft_output::{Context, Failure, notice};
+use kraft_output::{Context, Failure, warn};
 use kraft_text::encoding::NotUtf8;
 
 use super::allowance::{Allowance, BYTES_OF_LINE, BYTES_OF_OPENING};
@@ -102,7 +102,8 @@ fn first_of(dir: &Path, names: [&str; 4]) -> Option<PathBuf> {
     let mut present = names.into_iter().filter(|name| dir.join(name).exists());
     let first = present.next()?;
     for other in present {
-        notice(&format!("warning: {first} is used, and {other} beside it is not"));
+        // Still true: Docker chooses the same file.
+        warn(format!("{first} is used, and {other} beside it is not"));
     }
     Some(dir.join(first))
 }

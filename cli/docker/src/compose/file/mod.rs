@@ -17,7 +17,7 @@ mod variables;
 
 use std::path::PathBuf;
 
-use kraft_output::{Failure, notice};
+use kraft_output::{Failure, warn};
 use serde_json::{Value, json};
 
 use self::allowance::{Allowance, MOST_CONTAINERS, MOST_PORTS, too_large};
@@ -53,11 +53,13 @@ impl Project {
             Ok(defined)
         });
         for name in found.variables.unset.take() {
-            notice(&format!("warning: the variable {name} is not set, and counts as empty"));
+            // Still true: Docker does the same.
+            warn(format!("the variable {name} is not set, and counts as empty"));
         }
         let mut defined = defined?;
         for warning in &defined.warnings {
-            notice(&format!("warning: {warning}"));
+            // Still true: these keys concern real containers, or open less than in Docker.
+            warn(warning);
         }
         for (name, replicas) in &sources.replicas {
             let service = defined.services.get_mut(name).ok_or_else(|| {
@@ -115,7 +117,8 @@ impl Project {
             self.defined.services.iter().filter(|(_, service)| self.is_enabled(service))
         {
             for warning in service.warnings.iter().chain(&service.obstacle) {
-                notice(&format!("warning: service '{name}': {warning}"));
+                // Still true: `config` only shows the file, and `up` refuses an obstacle.
+                warn(format!("service '{name}': {warning}"));
             }
             services[name] = json!(service);
             if let Value::Object(keys) = &mut services[name] {

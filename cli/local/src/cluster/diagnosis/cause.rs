@@ -3,12 +3,11 @@
 use std::io;
 use std::path::PathBuf;
 
-use kraft_output::{size, visible};
+use kraft_output::{command, size, visible};
 use rustix::io::Errno;
 use serde::ser::{Serialize, SerializeStruct, Serializer};
 
 use crate::cluster::port_owner::TakenPort;
-use crate::quoting::quoted_path;
 
 /// In JSON it is `{kind, node, what, next}`.
 #[derive(Debug)]
@@ -175,7 +174,7 @@ impl Cause {
                 // Without its directory, the command could delete another cluster.
                 let delete = match in_containers {
                     true => "kraft compose down --volumes".to_owned(),
-                    false => format!("kraft down --delete --dir {}", quoted_path(dir)),
+                    false => command!("kraft down --delete --dir {}", dir.display()).into(),
                 };
                 format!(
                     "if you do not need the cluster's data, begin again ({delete}); otherwise see \

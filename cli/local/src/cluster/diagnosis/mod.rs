@@ -150,6 +150,7 @@ impl Diagnosis {
     /// The causes that nobody has wanted.
     pub fn warnings(&self) -> String {
         let unwanted = self.causes.iter().filter(|cause| !cause.is_fault_of_test());
+        // Still true: the cluster is ready, and each of these causes gives its clients errors.
         unwanted.map(|cause| cause.lines("warning")).collect()
     }
 

@@ -13,7 +13,7 @@ fn sleeping_cluster(dir: &Path) -> (Cluster, Options) {
     let shape = crate::cluster::Shape::Combined(1);
     let new = crate::cluster::NewCluster::of(shape);
     let cluster = crate::cluster::create(&dir, new, &mut Default::default());
-    let options = Options { dir, program, restart: true, set: vec![], page: None, registry: 0 };
+    let options = Options { dir, program, restart: true, page: None, registry: 0 };
     (cluster.expect("the directory is empty"), options)
 }
 

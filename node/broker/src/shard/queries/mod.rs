@@ -9,6 +9,7 @@ use kraft_model::{ErrorCode, NodeId, Offset, TopicPartition};
 
 use super::command::{Asked, HighWatermarks, Query, Unstable};
 use super::core::{Core, HostedReplica};
+use crate::replication::SignsOfLife;
 use offsets::list_offset;
 
 pub(crate) fn answer(core: &mut Core, query: Query) {
@@ -94,7 +95,19 @@ fn troubles(core: &Core) -> Vec<Trouble> {
             found.extend(late.into_iter().map(|by| Trouble::Held { id, from, by }));
         }
     }
+    found.extend(silent_followers(core).map(Trouble::Silent));
     found
+}
+
+/// An idle partition keeps such a follower in its ISR for a time, so the metadata does not show the broken link.
+fn silent_followers(core: &Core) -> impl Iterator<Item = NodeId> {
+    let limit =
+        SignsOfLife::overdue(core.config.replica_fetch_wait_max, core.config.replica_lag_time_max);
+    let is_awaited = |peer: &NodeId| {
+        let mut led = core.slots.values().filter(|slot| slot.leads_with(*peer));
+        *peer != core.me() && led.any(|slot| slot.replica.isr().contains(peer))
+    };
+    core.outside.router.activity.silent(core.now, limit).into_iter().filter(is_awaited)
 }
 
 /// The members of the ISR, also of a proposed one, that lack records below `end`. If all have them, the leader waits for

@@ -12,6 +12,7 @@ use kraft_base::partitions::{
     FetchSpec, Fetched, FetchedItem, ListOffset, ListedOffset, LogDirInfo, ProduceItem, Produced,
     Waits, Watch,
 };
+use kraft_base::quorum_view::ControllerSettings;
 use kraft_base::quorum_view::{QuorumView, VoterView};
 use kraft_base::shares::Shares;
 use kraft_config::NodeConfig;
@@ -340,6 +341,10 @@ impl Backend for FakeBackend {
                 _ => Ok(()),
             }
         })
+    }
+
+    fn controller_settings(&self, _: NodeId) -> Option<ControllerSettings> {
+        None
     }
 
     fn quorum(&self) -> LocalBoxFuture<'_, Result<QuorumView, ErrorCode>> {

@@ -306,6 +306,7 @@ fn the_encoding_of_a_hello_has_not_changed() {
         ticket: 7,
         received: 0,
         commit_point: None,
+        settings: None,
     };
     let bytes = cbor::encode(&hello).expect("plain types");
     golden("handshake", "hello", &bytes);

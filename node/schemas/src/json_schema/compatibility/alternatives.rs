@@ -81,19 +81,40 @@ impl Pair<'_> {
         }
     }
 
-    /// A `oneOf` may take the place of an `anyOf` only if no written value fits two of its alternatives.
+    /// No written value may fit two alternatives of a `oneOf`. A lenient writer puts nothing under names that it does not
+    /// declare, so its objects count as different.
     pub(super) fn exclusiveness(&self, edge: &Edge) -> Result<Rule, Problem> {
-        let is_written = |edge: Edge| self.written.choices().any(|choice| choice.edge == edge);
-        let mut possible = 0;
-        if *edge == Edge::OneOf && is_written(Edge::AnyOf) && !is_written(Edge::OneOf) {
-            for alternative in self.node.children(edge) {
-                possible += usize::from(!self.never_fits(*alternative)?);
+        let is_lenient = self.mode.tolerance == Tolerance::Lenient;
+        if *edge != Edge::OneOf || is_lenient && self.written_type() == Some("object") {
+            return Ok(Rule::HOLDS);
+        }
+        let overlap = || {
+            Rule::Fails("a written value may fit two alternatives of the reader's oneOf".to_owned())
+        };
+        let writer = self.written.schema;
+        let choices = self.case.decided.iter().filter(|choice| choice.edge == Edge::OneOf);
+        let unchosen = choices
+            .flat_map(|choice| writer.alternatives(choice))
+            .filter(|id| !self.case.nodes.contains(id));
+        let unchosen = BTreeMap::from_iter(unchosen.map(|id| (writer.graph[*id].fingerprint, *id)));
+        let (mut possible, mut rules) = (0, Vec::new());
+        for &alternative in self.node.children(edge) {
+            if self.never_fits(alternative)? {
+                continue;
+            }
+            match unchosen.get(&self.reader.graph[alternative].fingerprint) {
+                // The writer's own `oneOf` has ruled it out, unless what it refers to has become wider.
+                Some(earlier) => rules.push(Rule::Any(vec![
+                    self.is_within_writers(alternative, *earlier).shortcut(),
+                    overlap(),
+                ])),
+                None => possible += 1,
+            }
+            if possible > 1 {
+                return Ok(overlap());
             }
         }
-        Ok(Rule::unless(
-            possible > 1,
-            "the reader's oneOf refuses what fits two alternatives of the writer's anyOf",
-        ))
+        Ok(Rule::All(rules))
     }
 
     pub(super) fn each_alternative(&self, edge: &Edge) -> Rule {

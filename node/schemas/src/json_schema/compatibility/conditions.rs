@@ -3,6 +3,7 @@
 use std::ops::RangeInclusive;
 
 use super::goal::{Case, Pair, Rule, Tolerance};
+use crate::json_schema::conjunction::Conjunction;
 use crate::json_schema::graph::{Edge, Node, NodeId};
 use crate::json_schema::keywords::{CONTAINS, is_subtype};
 use crate::problem::Problem;
@@ -75,15 +76,16 @@ impl Pair<'_> {
         }
         for name in wanted.required().union(&self.written.required()) {
             let written = self.written.schema.all_of(self.written.of_property(name)?);
-            let lists = self
-                .reader
-                .all_of(wanted.of_property(name)?)
-                .listed_values()
-                .zip(written.listed_values());
+            let read = self.reader.all_of(wanted.of_property(name)?);
+            let lists = read.listed_values().zip(written.listed_values());
             let are_apart = lists.is_some_and(|(wanted, written)| {
                 !wanted.iter().any(|value| written.contains(value))
             });
-            if are_apart || written.allows_nothing() {
+            if are_apart
+                || written.allows_nothing()
+                || read.allows_nothing()
+                || have_other_types(&read, &written)
+            {
                 return Ok(true);
             }
         }
@@ -123,6 +125,12 @@ impl Pair<'_> {
             .push(Rule::unless(read != (0..=usize::MAX), "the reader has a new \"contains\""));
         Rule::Any(alternatives)
     }
+}
+
+fn have_other_types(one: &Conjunction<'_>, other: &Conjunction<'_>) -> bool {
+    let (Some(own), Some(others)) = (one.types(), other.types()) else { return false };
+    !own.iter()
+        .any(|name| others.iter().any(|other| is_subtype(name, other) || is_subtype(other, name)))
 }
 
 /// Without `minContains` one item must fit.

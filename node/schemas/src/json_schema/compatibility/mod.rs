@@ -4,8 +4,7 @@
 //! `alternatives` and `conditions` give the rule for each such `goal`, and the `solver` follows the rules.
 //! Equal parts are not compared.
 //!
-//! That is no proof by logic, so some harmless changes are refused. Some harmful ones pass, too: a `oneOf`
-//! may get an alternative that overlaps an old one, as it may in Confluent's registry.
+//! That is no proof by logic, so some harmless changes are refused.
 
 mod alternatives;
 mod conditions;

@@ -38,6 +38,18 @@ impl Pair<'_> {
                 parts.push(self.reads_part(read, written).within(pattern.unwrap_or("*")));
             }
         }
+        // A name that the writer knows by one pattern may match a new one, too.
+        for new in &reader.declared_patterns() - &self.written.declared_patterns() {
+            for old in
+                self.written.declared_patterns().into_iter().filter(|old| may_overlap(new, old))
+            {
+                let (read, written) = (
+                    reader.of_other_properties(Some(new))?,
+                    self.written.of_other_properties(Some(old))?,
+                );
+                parts.push(self.reads_part(read, written).within(new));
+            }
+        }
         parts.extend([self.dependencies()?, self.property_names()]);
         Ok(Rule::All(parts))
     }
@@ -110,4 +122,20 @@ impl Pair<'_> {
         let rule = self.mode.reads([read], &Case { only_type: Some("string"), ..written });
         rule.because("the reader has stricter \"propertyNames\"")
     }
+}
+
+/// Only patterns for names that begin differently are known to be apart, such as `^a_` and `^b_`.
+fn may_overlap(one: &str, other: &str) -> bool {
+    let (one, other) = (fixed_beginning(one), fixed_beginning(other));
+    one.starts_with(other) || other.starts_with(one)
+}
+
+fn fixed_beginning(pattern: &str) -> &str {
+    let Some(rest) = pattern.strip_prefix('^').filter(|rest| !rest.contains('|')) else {
+        return "";
+    };
+    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_/:".contains(letter);
+    let (plain, after) = rest.split_at(rest.find(|letter| !is_plain(letter)).unwrap_or(rest.len()));
+    // The last letter may be optional.
+    if after.starts_with(['?', '*', '{']) { &plain[..plain.len().saturating_sub(1)] } else { plain }
 }

@@ -222,7 +222,30 @@ fn other_spellings_of_the_same_values_are_compatible() {
             (r#""type": "number", "exclusiveMinimum": 0"#, r#""minimum": 1"#, "stricter"),
             (r#""anyOf": [{"not": {}}, {"type": "string"}]"#, r#""type": "string""#, ""),
             (&either("anyOf", "null"), &either("oneOf", "null"), ""),
-            (&either("anyOf", "number"), &either("oneOf", "number"), "fits two alternatives"),
+            (&either("anyOf", "number"), &either("oneOf", "number"), "fit two alternatives"),
+        ],
+    );
+}
+
+#[test]
+fn a_new_alternative_or_pattern_must_not_overlap_an_old_one() {
+    let one_of = |types: &[&str]| {
+        format!(r#""oneOf": {}"#, Value::from_iter(types.iter().map(|name| json!({"type": name}))))
+    };
+    let patterns = |more: &str| {
+        format!(
+            r#""additionalProperties": false, "patternProperties": {{"^a": {{"type": "string"}}{more}}}"#
+        )
+    };
+    let old = one_of(&["integer", "string"]);
+    check_changes(
+        Format::Json,
+        "{%}",
+        &[
+            (&old, &one_of(&["integer", "string", "null"]), ""),
+            (&old, &one_of(&["integer", "string", "number"]), "fit two alternatives"),
+            (&patterns(""), &patterns(r#", "^b": {"type": "integer"}"#), ""),
+            (&patterns(""), &patterns(r#", "^ab": {"type": "integer"}"#), "^ab"),
         ],
     );
 }

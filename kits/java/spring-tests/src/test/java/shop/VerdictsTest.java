@@ -10,7 +10,9 @@ import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.kafka.test.EmbeddedKafkaBroker;
 import org.springframework.test.annotation.DirtiesContext;
+import org.springframework.test.context.TestExecutionListeners;
 import org.springframework.test.context.junit.jupiter.SpringJUnitConfig;
+import org.springframework.test.context.support.DependencyInjectionTestExecutionListener;
 
 class VerdictsTest {
     @SpringJUnitConfig(Object.class)
@@ -61,6 +63,14 @@ class VerdictsTest {
         for (Class<?> test : List.of(Careless.class, CarelessInContext.class, CarelessAndDirty.class)) {
             assertThat(Runs.failure(test)).contains("weak-acks");
         }
+    }
+
+    @TestExecutionListeners(DependencyInjectionTestExecutionListener.class)
+    static class CarelessWithOwnListeners extends CarelessInContext {}
+
+    @Test
+    void ownListenersDoNotSwitchStrictOff() {
+        assertThat(Runs.failure(CarelessWithOwnListeners.class)).contains("MERGE_WITH_DEFAULTS");
     }
 
     @SpringJUnitConfig(Object.class)

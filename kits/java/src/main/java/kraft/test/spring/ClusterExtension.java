@@ -14,6 +14,7 @@ import org.junit.jupiter.api.extension.ParameterResolver;
 import org.junit.jupiter.api.extension.TestInstanceFactoryContext;
 import org.junit.jupiter.api.extension.TestInstancePreConstructCallback;
 import org.junit.platform.commons.support.AnnotationSupport;
+import org.springframework.context.ApplicationContext;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.kafka.test.EmbeddedKafkaBroker;
 import org.springframework.kafka.test.condition.EmbeddedKafkaCondition;
@@ -71,6 +72,20 @@ final class ClusterExtension
     public void afterEach(ExtensionContext test) {
         if (cluster(test) != null) {
             cluster(test).afterTest(test.getExecutionException().orElse(null));
+        } else if (hasSpringContext(test) && !ClusterListener.SERVED.contains(test.getRequiredTestClass())) {
+            checkInPlaceOfListener(test);
+        }
+    }
+
+    private static void checkInPlaceOfListener(ExtensionContext test) {
+        ApplicationContext context = SpringExtension.getApplicationContext(test);
+        if (!context.containsBean(ClusterBeans.CLUSTER)) {
+            return;
+        }
+        Cluster cluster = context.getBean(ClusterBeans.CLUSTER, Cluster.class);
+        cluster.afterTest(test.getExecutionException().orElse(null));
+        if (cluster.isForOneClass()) {
+            throw new IllegalStateException("strict and chaos get no verdict: give @TestExecutionListeners mergeMode = MERGE_WITH_DEFAULTS");
         }
     }
 

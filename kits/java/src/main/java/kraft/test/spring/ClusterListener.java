@@ -10,6 +10,9 @@ import org.springframework.test.context.TestExecutionListener;
 
 /** Tells the cluster of a context when tests end. Spring makes one listener for each test class. */
 final class ClusterListener implements TestExecutionListener, Ordered {
+    /** A class with TestExecutionListeners of its own may be missing here. */
+    static final Set<Class<?>> SERVED = ConcurrentHashMap.newKeySet();
+
     /** With DirtiesContext a class has several. */
     private final Set<Cluster> used = ConcurrentHashMap.newKeySet();
 
@@ -21,6 +24,7 @@ final class ClusterListener implements TestExecutionListener, Ordered {
 
     @Override
     public void prepareTestInstance(TestContext test) {
+        SERVED.add(test.getTestClass());
         cluster(test).ifPresent(Cluster::publish);
     }
 

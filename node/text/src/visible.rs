@@ -25,8 +25,10 @@ pub fn printable(text: &str) -> String {
     for letter in text.chars() {
         match letter {
             '\n' | '\t' => printable.push(letter),
-            // These are the only ones that a string of JSON may contain.
-            '\u{7f}'..='\u{9f}' => printable += &format!("\\u{:04x}", u32::from(letter)),
+            // A string of JSON may contain these.
+            _ if matches!(letter, '\u{7f}'..='\u{9f}') || turns_text(letter) => {
+                printable += &format!("\\u{:04x}", u32::from(letter));
+            }
             _ if letter.is_control() => printable.extend(letter.escape_default()),
             _ => printable.push(letter),
         }
@@ -42,5 +44,6 @@ mod tests {
     fn only_control_characters_are_escaped() {
         assert_eq!(visible("\u{202e}a"), "\\u{202e}a");
         assert_eq!(visible("a\u{1b}[2J\nb\u{9b} 'é'"), "a\\u{1b}[2J\\nb\\u{9b} 'é'");
+        assert_eq!(printable("\"\u{202e}\u{9b}é\"\n"), "\"\\u202e\\u009bé\"\n");
     }
 }
