@@ -66,9 +66,10 @@ def a_user_with_few_permissions_gets_what_they_may_see(outer):
         for rule in ["read describe-configs --topic mine", "read --topic bare", "describe --topic other", "describe --whole-cluster"]:
             kraft("acls", "allow", "CN=ann", *rule.split())
         ann = ["--command-config", cluster.dir / "secure/ann.properties"]
-        saved = kraft.json("fixture", "save", "saved.tar", *ann)
+        assert "incomplete" in kraft.refusal("fixture", "save", "saved.tar", *ann)
+        saved = kraft.json("fixture", "save", "saved.tar", "--waive", "groups,hidden-topics,settings,topics", *ann)
         assert [(it["name"], it["records"]) for it in saved["topics"]] == [("bare", 1), ("mine", 1)]
-        assert [word in warning for word, warning in zip(["'other'", "1 group", "'bare'"], saved["warnings"], strict=True)] == [True] * 3
+        assert [word in gap["what"] for word, gap in zip(["'*'", "'other'", "group", "'bare'"], saved["gaps"], strict=True)] == [True] * 4
         assert "TOPIC_AUTHORIZATION_FAILED" in kraft.refusal("fixture", "save", "saved.tar", "--topic", "other", *ann)
         assert kraft.json("groups", "describe", *ann) == [] and "1 group" in kraft.said
         with kraft.start("ui", "--port", 0, *ann) as ui:
@@ -79,5 +80,6 @@ def a_user_with_few_permissions_gets_what_they_may_see(outer):
                     raise AssertionError(urllib.request.urlopen(f"{page}/topics/other/messages").read())
             finally:
                 ui.terminate()
-        for command in ["health", "partitions list", "topics describe", "brokers list", "consume bare --from-beginning -e"]:
+        assert "unchecked-topics" in kraft.refusal("health", *ann)
+        for command in ["partitions list", "topics describe", "brokers list", "consume bare --from-beginning -e"]:
             kraft(*command.split(), *ann)

@@ -27,13 +27,13 @@ def a_partition_has_three_spellings_and_a_topic_comes_first(kraft):
 
 
 @case
-def the_brokers_of_a_clients_file_count_if_there_are_no_others(kraft):
+def the_brokers_of_a_clients_file_count_before_the_local_cluster(kraft):
     topic = kraft.topic()
     for command in [["topics", "list"], ["kafka-topics", "--list"]]:
         text = f"bootstrap.servers={kraft.cluster.bootstrap}\n"
         assert topic in kraft(*command, "--command-config", "/dev/stdin", stdin=text, env={})
-        assert topic in kraft(*command, "--command-config", kraft.file("other", "bootstrap.servers=127.0.0.1:1\n"))
-        assert "bootstrap.servers is not used" in kraft.said
+        other = kraft.file("other", "bootstrap.servers=127.0.0.1:1\ndefault.api.timeout.ms=500\n")
+        assert "127.0.0.1:1" in kraft.refusal(*command, "--command-config", other)
 
 
 @case

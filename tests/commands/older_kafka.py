@@ -37,7 +37,7 @@ class User(Shell):
         return super().attempt(*line, "--command-config", self.dir / f"{self.name}.conf", **options)
 
     def health(self):
-        code, out, said = self.attempt("health -o json")
+        code, out, said = self.attempt("health -o json --waive unchecked-quorum,unchecked-topics,unchecked-defaults")
         assert code in (0, 3), said
         health = json.loads(out)
         assert health["healthy"] == (code == 0), health
@@ -80,8 +80,8 @@ def a_topic_below_the_brokers_minimum_is_named(admin, is_old):
 
     code, _, said = admin.attempt("produce lonely --timeout-ms 3000" if is_old else "produce lonely", stdin="a\n")
     assert (code == 1 and "NOT_ENOUGH_REPLICAS" in said) if is_old else code == 0, said
-    named = eventually("health names the topic", lambda: admin.finding("problems" if is_old else "hints", "too-few-replicas"))
-    assert named["partitions"] == ["lonely/0"] and admin.health()["healthy"] != is_old, named
+    named = eventually("health names the topic", lambda: admin.finding("problems", "too-few-replicas"))
+    assert named["partitions"] == ["lonely/0"] and not admin.health()["healthy"], named
 
     answers = admin.json("durability lonely sound")["answers"]
     assert sorted(topic for answer in answers for topic in answer["topics"]) == ["lonely", "sound"][is_old:], answers
@@ -98,7 +98,7 @@ def a_topic_below_the_brokers_minimum_is_named(admin, is_old):
     assert effect in admin.said, admin.said
     admin("topics alter lonely --replication-factor 2")
     admin("produce lonely", stdin="b\n")
-    eventually("the advice has helped", lambda: admin.health()["healthy"] and not admin.finding("hints", "too-few-replicas"))
+    eventually("the advice has helped", lambda: admin.health()["healthy"])
 
 
 def commit(cluster, group, offset):

@@ -13,7 +13,7 @@ EXACTLY = "--delete=topics,settings,acls,quotas"
 
 def apply(cluster: Cluster, text: str, *options: str) -> int:
     """Returns the number of changes."""
-    return len(json.loads(cluster.kraft("apply", "-", "-o", "json", *options, input=text.encode()))["changes"])
+    return len(json.loads(cluster.kraft("apply", "-", "--yes", "-o", "json", *options, input=text.encode()))["changes"])
 
 
 def round_trip(kafka: Cluster) -> None:

@@ -56,7 +56,7 @@ PRIVATE = {FEW_RIGHTS: DENIED}
 
 CASES = [
     Case("health", {HEALTHY: '"healthy":true', BROKER_DOWN: "broker 7", NO_LEADER: "lost/0",
-                    NO_QUORUM: '"active_controller":null'}, findings=(BROKER_DOWN, NO_LEADER, NO_QUORUM)),
+                    NO_QUORUM: '"active_controller":null'}, PRIVATE, findings=(BROKER_DOWN, NO_LEADER, NO_QUORUM)),
     Case("topics list", '"lost".*"orders"'),
     Case("topics describe", '"lost".*"orders"'),
     Case("topics describe lost", {HEALTHY: '"leader":7', BROKER_DOWN: '"leader":4', NO_LEADER: '"leader":null'}),
@@ -121,7 +121,7 @@ CASES = [
     Case("fixture save orders.tar --topic orders", '"records":3'),
     Case("fixture save lost.tar --topic lost", '"records":3', {NO_LEADER: LEADERLESS}),
     change("fixture load loaded.jsonl", r"\+\w+ loaded"),
-    Case("export", '"lost".*"orders"'),
+    Case("export", '"lost".*"orders"', PRIVATE),
     Case("apply same.yaml --check"),
     Case("apply new.yaml --check", "applied", findings=STATES),
     change("apply new.yaml", r"\+\w+ applied"),

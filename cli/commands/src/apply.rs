@@ -102,10 +102,6 @@ pub fn export(args: &ExportArgs) -> Result<(), Failure> {
     }
     let comments = String::from_iter(gaps.iter().map(|gap| format!("# {}\n", visible(&gap.what))));
     let answer = declaration.to_json();
-    if pattern.is_some() && answer["topics"] == json!([]) {
-        // Still true: the file lists all topics that match.
-        warn("--topics matches the whole name of no topic");
-    }
     let shown = args.output.answer(&answer, |_| format!("{comments}{}", declaration.to_yaml()));
     args.waivers.require(gaps, "the export is incomplete").and(shown)
 }

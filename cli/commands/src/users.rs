@@ -10,6 +10,7 @@ use kraft_admin::requests::users::{self, ITERATIONS, User};
 use kraft_client::{Client, ScramMechanism, Secret};
 use kraft_formats::input::FileLimit;
 use kraft_local::cluster::{Cluster, NewClient, add_client};
+use kraft_local::target::Effect;
 use kraft_local::target::{Action, Target};
 use kraft_model::collect::CollectByInsert;
 use kraft_output::{Context, Failure, OutputArgs, command, quoted_path, table, visible, warn};
@@ -119,6 +120,8 @@ pub fn run(args: &UsersArgs) -> Result<(), Failure> {
                 return Err(Failure::usage("only a local cluster issues certificates")
                     .next("name it with --dir"));
             }
+            args.target.identify()?;
+            args.target.before_change(Effect::Changes, "issue a certificate", *dry_run)?;
             let dir = &args.target.dir.dir;
             let made = add_client(dir, &Cluster::load(dir)?, name, *dry_run)?;
             args.output.answer(&made, |made| match dry_run {

@@ -35,6 +35,9 @@ pub(crate) struct Overview {
     /// Whether its script has started a node. An engine of the last release does not tell, and neither when such a script is idle.
     #[serde(default)]
     pub has_node: bool,
+    /// The topics whose creation by its script has failed at least once.
+    #[serde(default)]
+    pub failed_topics: BTreeSet<String>,
     /// The first thing that its script has needed since its start, and that kraft lacks.
     pub lack: Option<String>,
     /// How often the script has needed that.

@@ -33,6 +33,9 @@ pub enum ConfigError {
     Unprotected { key: String, origin: String, why: &'static str },
     #[error("{origin}: cannot replace the placeholder in {key}: {why}")]
     Placeholder { key: String, origin: String, why: String },
+    /// Another error, without the values of placeholders.
+    #[error("{0}")]
+    Redacted(String),
     #[error("{key} is missing: {why}")]
     Missing { key: &'static str, why: String },
     /// A valid value that cannot be combined with another key.

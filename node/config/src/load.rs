@@ -23,7 +23,7 @@ use super::{
 
 pub(super) fn load(sources: &Sources) -> Result<(NodeConfig, Vec<Warning>), ConfigErrors> {
     let (mut errors, mut warnings) = (Vec::new(), Vec::new());
-    let (mut given, container::Extras { seed, redpanda, has_zookeeper }) =
+    let (mut given, container::Extras { seed, redpanda, has_zookeeper }, secrets) =
         collect(sources, &mut errors, &mut warnings);
     let attempt = |given: &Layer| {
         let mut reader = Reader::new(given.clone(), Vec::new(), warnings.clone());
@@ -55,7 +55,9 @@ pub(super) fn load(sources: &Sources) -> Result<(NodeConfig, Vec<Warning>), Conf
     if reader.errors.is_empty() {
         Ok((config, reader.warnings))
     } else {
-        Err(ConfigErrors(reader.errors))
+        Err(ConfigErrors(
+            reader.errors.into_iter().map(|error| placeholders::without(&secrets, error)).collect(),
+        ))
     }
 }
 
@@ -63,21 +65,21 @@ fn collect(
     sources: &Sources,
     errors: &mut Vec<ConfigError>,
     warnings: &mut Vec<Warning>,
-) -> (Layer, container::Extras) {
+) -> (Layer, container::Extras, Vec<String>) {
     let mut given = source::collect(sources, errors, warnings);
-    placeholders::resolve(&mut given, &sources.environment, errors);
+    let secrets = placeholders::resolve(&mut given, &sources.environment, errors);
     let of_container = match sources.in_container {
         true => container::add_defaults(&mut given, &sources.environment, errors, warnings),
         false => Default::default(),
     };
-    (given, of_container)
+    (given, of_container, secrets)
 }
 
 /// Reads only the node id and the directories. Other errors do not matter.
 pub(super) fn directories(sources: &Sources) -> Result<Directories, ConfigErrors> {
     const KEYS: &[&str] = &["node.id", "broker.id", "log.dirs", "log.dir", "metadata.log.dir"];
     let (mut errors, mut warnings) = (Vec::new(), Vec::new());
-    let (mut given, _) = collect(sources, &mut errors, &mut warnings);
+    let (mut given, ..) = collect(sources, &mut errors, &mut warnings);
     given.retain(|key, _| KEYS.contains(&key.as_str()));
     errors.retain(|error| !matches!(error, ConfigError::Placeholder { key, .. } if !KEYS.contains(&key.as_str())));
     let mut reader = Reader::new(given, errors, warnings);

@@ -9,6 +9,8 @@ use crate::properties::{self, parse_properties};
 use crate::source::Layer;
 
 pub(super) const PROVIDERS_KEY: &str = "config.providers";
+/// Shorter values, such as a node's id, would be found all over a message.
+const SHORTEST_SECRET: usize = 4;
 
 #[derive(Clone, Copy)]
 enum Provider {
@@ -46,12 +48,17 @@ impl Placeholders<'_> {
     /// # Errors
     /// Why a placeholder has no value. Its text must never take the place of a password: that text is no secret.
     pub fn replace(&self, value: &str) -> Result<String, String> {
+        self.replace_noting(value, &mut Vec::new())
+    }
+
+    fn replace_noting(&self, value: &str, secrets: &mut Vec<String>) -> Result<String, String> {
         let (mut done, mut rest) = (String::new(), value);
         while let Some((before, opened)) = rest.split_once("${")
             && let Some((inside, after)) = opened.split_once('}')
         {
-            let text = self.replacement(inside)?.unwrap_or_else(|| format!("${{{inside}}}"));
-            done.extend([before, &text]);
+            let secret = self.replacement(inside)?;
+            secrets.extend(secret.clone());
+            done.extend([before, &secret.unwrap_or_else(|| format!("${{{inside}}}"))]);
             rest = after;
         }
         Ok(done + rest)
@@ -99,19 +106,19 @@ impl Placeholders<'_> {
     }
 }
 
-/// Replaces the placeholders of a node, and removes the classes of their providers.
+/// Replaces the placeholders of a node, and removes the classes of their providers. Returns what it has put in.
 pub(super) fn resolve(
     given: &mut Layer,
     environment: &[(String, String)],
     errors: &mut Vec<ConfigError>,
-) {
-    let written = given.clone();
+) -> Vec<String> {
+    let (written, mut secrets) = (given.clone(), Vec::new());
     let placeholders = Placeholders {
         providers: Providers::Declared,
         setting: &|key| written.get(key).map(|given| given.value.clone()),
         variable: &|name| environment.iter().find(|it| it.0 == name).map(|it| it.1.clone()),
     };
-    given.retain(|key, given| match placeholders.replace(&given.value) {
+    given.retain(|key, given| match placeholders.replace_noting(&given.value, &mut secrets) {
         Ok(value) => {
             given.value = value;
             !(key.starts_with(PROVIDERS_KEY) && key.ends_with(".class"))
@@ -125,4 +132,14 @@ pub(super) fn resolve(
             false
         }
     });
+    secrets
+}
+
+/// An error may quote a value.
+pub(super) fn without(secrets: &[String], error: ConfigError) -> ConfigError {
+    let text = error.to_string();
+    let secrets =
+        secrets.iter().map(|secret| secret.trim()).filter(|secret| secret.len() >= SHORTEST_SECRET);
+    let hidden = secrets.fold(text.clone(), |text, secret| text.replace(secret, "***"));
+    if hidden == text { error } else { ConfigError::Redacted(hidden) }
 }

@@ -370,6 +370,11 @@ fn a_user_with_some_rights_makes_all_of_a_file_or_nothing() {
     assert!(as_ann(1, "quotas set --user x producer_byte_rate=1").contains("USER alter-configs"));
 
     write(&local, "topics: [{name: new}, {name: orders, replication_factor: 2}]");
+    assert!(
+        as_ann(1, "apply k.yaml").contains("min.insync.replicas of these partitions is unknown")
+    );
+    ends(&local, 0, "acls allow CN=ann describe-configs --topic orders");
+    ends(&local, 0, "wait");
     let said = as_ann(1, "apply k.yaml");
     assert!(said.contains("ALTER_CONFIGS") && said.contains("0 of 2 changes made"), "{said}");
     as_ann(1, "topics alter orders -r 2 --dry-run");
@@ -382,7 +387,8 @@ fn a_user_with_some_rights_makes_all_of_a_file_or_nothing() {
     write(&local, "acls: []");
     assert!(as_ann(1, "apply k.yaml --delete acls").contains("so nothing is changed"));
     assert!(as_ann(0, "apply k.yaml --delete acls --yes").contains("User:CN=ann loses an ACL"));
-    eventually("no ACL is left", || (exported(&local)["acls"] == json!([])).then_some(()));
+    let acls = || local.json(&["export", "--only", "acls"])["acls"].clone();
+    eventually("no ACL is left", || (acls() == json!([])).then_some(()));
 }
 
 #[test]
@@ -432,4 +438,22 @@ fn a_file_with_too_many_values_or_acls_is_refused_before_it_fills_the_memory() {
         format!("{{principal: 'User:{}', allow: read, topic: [{topics}]}}", "a".repeat(9_000));
     write(&local, &format!("acls: [{acl}]"));
     assert!(ends(&local, 1, "apply k.yaml").contains("take more than 40 MiB"));
+}
+
+#[test]
+fn what_the_brokers_may_hide_from_a_user_is_a_gap() {
+    let local = Local::up(&["--secure", "--combined", "1", "--topic", "shop.a", "--topic", "hr"]);
+    let ann = local.json(&["users", "certificate", "ann"]);
+    let login = format!("--command-config {}", ann["properties"].as_str().expect("a path"));
+    let as_ann = |code, line: &str| ends(&local, code, &format!("{line} {login}"));
+    ends(&local, 0, "acls allow CN=ann read describe-configs --topic shop. --prefixed");
+    as_ann(0, r"export --only topics --topics shop\..*");
+    assert!(as_ann(1, "export --only topics --topics shop.a|hr").contains("may not describe"));
+    assert!(as_ann(1, "export --only topics").contains("you may not describe '*'"));
+    ends(&local, 1, "export --topics shpo");
+    for (owned, code) in [("shop.*", 0), ("'*'", 1)] {
+        write(&local, &format!("topics: [{{name: shop.a}}]\nowns: {{topics: {owned}}}"));
+        as_ann(code, "apply k.yaml --check --delete topics");
+    }
+    assert!(as_ann(1, r"fixture save saved.tar --topic shop\.a").contains("--waive groups"));
 }

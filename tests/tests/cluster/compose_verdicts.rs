@@ -113,6 +113,10 @@ fn up_waits_for_the_script_of_a_broker_and_fails_if_that_cannot_work() {
     assert_says(outcome(&local, "up --wait"), 0, &["ready after"]);
     assert!(compose(&local, "exec kafka kraft topics list").contains("orders"));
     assert_says(outcome(&with_topic("$$(jq -r .name)"), "up --wait"), 1, &["'jq -r .name'"]);
+    let refused = with_topic("wide --replication-factor 3");
+    assert_says(outcome(&refused, "up --wait"), 1, &["has failed to create topic 'wide'"]);
+    let twice = with_topic("a; kafka-topics --bootstrap-server kafka:9092 --create --topic a");
+    assert_says(outcome(&twice, "up --wait"), 0, &["ready after"]);
 }
 
 #[test]

@@ -156,7 +156,7 @@ fn a_marked_secret_is_in_no_file_log_trace_response_dump_or_process_list() {
     let password = text("app.conf").rsplit('=').next().expect("a password").trim().to_owned();
     for (secret, homes) in [
         (MARK.to_owned(), &["node-1/node.properties"][..]),
-        (key("node-1.pem"), &["secure/node-1.pem"]),
+        (key("node-1.pem"), &["node-1/node.properties", "secure/node-1.pem"]),
         (key("node-1-peer.key"), &["secure/node-1-peer.key"]),
         (password, &["secure/app.conf", "secure/app.properties"]),
     ] {
@@ -194,4 +194,25 @@ fn rpk_does_not_repeat_an_option_that_it_refuses() {
     let words =
         ["rpk", "topic", "list", "-X", "brokers=127.0.0.1:1", "-X", &format!("pass:{MARK}")];
     assert!(!Local::empty().failure(&words).1.contains(MARK));
+}
+
+#[test]
+fn a_node_neither_shows_the_value_of_a_placeholder_nor_starts_with_a_misspelt_guard() {
+    let local = Local::empty();
+    fs::write(local.dir.path().join("secrets"), format!("pw={MARK}")).expect("it is ours");
+    for (setting, cause) in [
+        ("num.partitions=${file:secrets:pw}", "num.partitions=***"),
+        ("authorizer.class=x", "neither Kafka nor kraft has a key"),
+        ("ssl.client.authentication=required", "neither Kafka nor kraft has a key"),
+    ] {
+        let (_, said) = local.failure(&[
+            "up",
+            "-d",
+            "--port=0",
+            "--set=config.providers=file",
+            "--set",
+            setting,
+        ]);
+        assert!(said.contains(cause) && !said.contains(MARK), "{said}");
+    }
 }

@@ -62,6 +62,11 @@ impl Names {
         self.whole.contains(name) || self.patterns.iter().any(is_meant)
     }
 
+    pub(super) fn samples(&self) -> Vec<&str> {
+        let of_patterns = self.patterns.iter().flat_map(|(_, pattern)| pattern.samples());
+        self.whole.iter().map(String::as_str).chain(of_patterns).collect()
+    }
+
     pub(super) fn written(&self) -> Vec<&str> {
         let patterns = self.patterns.iter().map(|(text, _)| text);
         self.whole.iter().chain(patterns).map(String::as_str).collect()

@@ -14,6 +14,7 @@ use super::boundary::{Boundary, Names};
 use super::change::{Change, Step};
 use super::declaration::{Declaration, Part, Place, Placed, Topic, is_internal, is_throttle};
 use super::lockout::{Caller, Identity};
+use crate::pattern::{ANY_TOPIC, gap_of_hidden};
 use crate::requests::{acls, configs, quotas};
 use crate::system::{System, Vendor};
 use crate::units::in_unit_of_topics;
@@ -41,6 +42,8 @@ pub struct Observed {
     /// The client may not describe these topics of the files, so each may exist or not.
     pub(super) hidden: Vec<String>,
     pub(super) warnings: Vec<String>,
+    /// Topics that are to be deleted may be hidden from the client.
+    unlisted: Option<Gap>,
 }
 
 impl Observed {
@@ -54,6 +57,11 @@ impl Observed {
         let mut observed = Observed::new(Declaration::default(), system.clone());
         if let Some(declared) = &wanted.topics {
             observed.add_topics(client, declared).await?;
+        }
+        if deleted.contains(&Part::Topics) {
+            let owned = wanted.owns.as_ref().and_then(|owns| owns.topics.as_ref());
+            observed.unlisted =
+                gap_of_hidden(client, &owned.map_or(vec![ANY_TOPIC], Names::samples)).await?;
         }
         if wanted
             .quotas
@@ -78,7 +86,7 @@ impl Observed {
 
     pub(super) fn new(declaration: Declaration, system: System) -> Observed {
         let (defaults, hidden, warnings) = Default::default();
-        Observed { declaration, system, defaults, hidden, warnings }
+        Observed { declaration, system, defaults, hidden, warnings, unlisted: None }
     }
 
     async fn add_topics(
@@ -137,7 +145,7 @@ impl Observed {
         });
         let factors = self.warnings.iter().map(|doubt| Gap::new(FACTOR, doubt));
         let files = wanted.suspicions.iter().map(|doubt| Gap::new("files", doubt));
-        hidden.into_iter().chain(factors).chain(files).collect()
+        hidden.into_iter().chain(self.unlisted.clone()).chain(factors).chain(files).collect()
     }
 
     pub fn is_hidden(&self, topic: &str) -> bool {
@@ -211,6 +219,11 @@ pub async fn export(
             |name: &str| (expression.is_none() || chosen.contains(name)) && !is_internal(name);
         let mut found = topics(client, &is_exported, &mut gaps).await?;
         found.retain(|name, _| is_exported(name));
+        let samples = if expression.is_some() { chosen.samples() } else { vec![ANY_TOPIC] };
+        gaps.extend(gap_of_hidden(client, &samples).await?);
+        if expression.is_some() && found.is_empty() {
+            gaps.push(Gap::new("topics", "--topics matches the whole name of no topic"));
+        }
         for config in found.values_mut().filter_map(|topic| topic.config.as_mut()) {
             config.retain(|key, setting| !is_throttle(key) || setting.value.trim() == "*");
         }

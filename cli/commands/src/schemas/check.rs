@@ -167,12 +167,12 @@ impl CheckArgs {
         // A directory may get new subjects. But they may also be old ones under other names.
         let new =
             Vec::from_iter(schemas.iter().filter(|it| it.result.new).map(|it| it.subject.as_str()));
-        if let Some(first) = new.first() {
-            let mut old = earlier.last().into_iter().flat_map(|last| last.by_subject.keys());
-            let gone = old.find(|subject| !tree.by_subject.contains_key(*subject));
-            gaps.extend(gone.map(|gone| {
-                new_subject(format!("the subject '{gone}' is gone, and '{first}' is new"))
-            }));
+        let old = earlier.last().into_iter().flat_map(|last| last.by_subject.keys());
+        let gone = old.filter(|subject| !tree.by_subject.contains_key(*subject));
+        gaps.extend(gone.map(|subject| {
+            Gap::new("gone-subject", format!("no file has the subject '{subject}' any more"))
+        }));
+        if !new.is_empty() {
             if new.len() == schemas.len() {
                 gaps.push(
                     new_subject("no schema has an earlier version".to_owned())

@@ -8,7 +8,7 @@ use kraft_shell::lack_in;
 use kraft_text::date;
 use serde_json::{Map, Value, json};
 
-use crate::container::files::{ASLEEP_MARK, IDLE_MARK, LACK_NOTE, NODE_MARK};
+use crate::container::files::{ASLEEP_MARK, IDLE_MARK, LACK_NOTE, NODE_MARK, TOPICS_NOTE};
 use crate::container::kind::Kind;
 use crate::container::{Container, health, needs};
 use crate::engine::{Engine, Exec};
@@ -94,8 +94,8 @@ pub(super) fn overviews(engine: &Engine) -> Value {
         // They are read in the reverse order of their writing, so none is seen without the earlier ones.
         let [is_idle, is_asleep, has_node] =
             [IDLE_MARK, ASLEEP_MARK, NODE_MARK].map(|mark| container.dir().join(mark).exists());
-        let noted_lack =
-            std::fs::read_to_string(container.dir().join(LACK_NOTE)).unwrap_or_default();
+        let [noted_lack, failed_topics] = [LACK_NOTE, TOPICS_NOTE]
+            .map(|note| std::fs::read_to_string(container.dir().join(note)).unwrap_or_default());
         // Each borrow ends with its statement, because a second one at the same time could be a deadlock.
         let log = container.output.borrow().text();
         let last_lines = container.output.borrow().last_lines();
@@ -122,6 +122,7 @@ pub(super) fn overviews(engine: &Engine) -> Value {
             is_idle,
             is_asleep,
             has_node,
+            failed_topics: failed_topics.lines().map(str::to_owned).collect(),
             lack: lack.map(str::to_owned),
             times_lacked: lack.map_or(0, |lack| log.matches(lack).count()),
             unmet_need: if may_be_stuck { needs::unmet(container, &containers) } else { None },

@@ -7,7 +7,7 @@ use kraft_shell::lack_in;
 use super::file::Condition;
 use super::plan::{Role, Step};
 use crate::overview::{NodeOverview, Overview};
-use crate::programs::{foreign_variables, registry};
+use crate::programs::{data, foreign_variables, registry};
 
 /// A container that its policy has restarted so often counts as failed.
 const RESTARTS: u32 = 4;
@@ -129,8 +129,11 @@ impl Member<'_> {
             )
         });
         let of_log = self.container.warnings.iter().filter_map(|text| {
-            let kinds =
-                [("variables", foreign_variables::BEGINNING), ("registry", registry::CLOSED)];
+            let kinds = [
+                ("variables", foreign_variables::BEGINNING),
+                ("registry", registry::CLOSED),
+                ("records", data::WITHOUT_RECORDS),
+            ];
             let (kind, _) = kinds.into_iter().find(|(_, beginning)| text.starts_with(beginning))?;
             Some(Gap::new(kind, format!("service '{name}': {text}")))
         });

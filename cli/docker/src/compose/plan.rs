@@ -38,7 +38,8 @@ fn role_of(service: &Service) -> Option<Role> {
     let kind = Kind::named(service.image.as_ref().filter(|_| !service.is_built)?)?;
     let words = service.entrypoint.iter().chain(&service.command).flatten();
     let command = Vec::from_iter(words.map(String::as_str)).join(" ");
-    let is_shell = service.has_input && matches!(command.rsplit('/').next(), Some("sh" | "bash"));
+    let is_shell =
+        service.has_input && matches!(command.rsplit('/').next(), Some("sh" | "bash" | "cat"));
     match kind {
         Kind::Ryuk => None,
         Kind::Ui => Some(Role::Ui),

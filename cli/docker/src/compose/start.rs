@@ -1,6 +1,6 @@
 //! Starts each container of a plan when its dependencies allow, and waits for them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use kraft_admin::health::{TOPIC_REFUSED, Troubles};
@@ -78,6 +78,7 @@ pub async fn start(
             progress.warn_of_full_disks(&members);
             if options.waits_for_all {
                 check_seeded_topics(&members).await?;
+                progress.outcome.gaps.extend(missing_topics(&members).await?);
                 progress.outcome.gaps.extend(members.iter().flat_map(Member::gaps));
             }
             return Ok(progress.outcome);
@@ -260,6 +261,36 @@ impl Progress<'_> {
         }
         Ok(wanted)
     }
+}
+
+/// A script goes on after a creation that has failed. That does no harm if the topic exists by now.
+async fn missing_topics(members: &[Member<'_>]) -> Result<Vec<Gap>, Failure> {
+    let mut missing = BTreeMap::new();
+    for member in members {
+        missing.extend(
+            member
+                .container
+                .failed_topics
+                .iter()
+                .map(|topic| (topic.as_str(), member.step.service_name)),
+        );
+    }
+    let nodes = members.iter().filter_map(|member| member.container.node.as_ref());
+    for dir in
+        BTreeSet::from_iter(nodes.filter(|node| !node.has_lost_dir).map(|node| &node.cluster_dir))
+    {
+        if !missing.is_empty() {
+            let client = kraft_client::Client::new(Cluster::load(dir)?.client_options());
+            let present =
+                client.metadata(None).await.doing(|| "cannot list the topics".to_owned())?.topics;
+            missing.retain(|topic, _| !present.contains_key(*topic));
+        }
+    }
+    let gap = |(topic, service)| {
+        Gap::new("topics", format!("service '{service}' has failed to create topic '{topic}'"))
+            .next("'kraft compose logs' has the reason")
+    };
+    Ok(missing.into_iter().map(gap).collect())
 }
 
 /// A broker is ready also if the controller refuses a topic of `KAFKA_CREATE_TOPICS`.

@@ -23,8 +23,11 @@ pub(crate) const ASLEEP_MARK: &str = "asleep";
 pub(crate) const NODE_MARK: &str = "has-node";
 /// This file has what the script has lacked before any of these marks, which may overtake its log.
 pub(crate) const LACK_NOTE: &str = "lack";
+/// This one has a line for each topic whose creation by the script has failed.
+pub(crate) const TOPICS_NOTE: &str = "failed-topics";
 /// A new start removes these.
-pub(crate) const NOTES_OF_SCRIPT: [&str; 4] = [IDLE_MARK, ASLEEP_MARK, NODE_MARK, LACK_NOTE];
+pub(crate) const NOTES_OF_SCRIPT: [&str; 5] =
+    [IDLE_MARK, ASLEEP_MARK, NODE_MARK, LACK_NOTE, TOPICS_NOTE];
 /// This file says that the container's node has become ready. Its ports are open earlier.
 pub(crate) const READY_MARK: &str = "node-ready";
 /// A volume at this path gets a node's data, unless there is one at the image's own place for that.

@@ -30,6 +30,8 @@ const USUAL_DIRS: [&str; 11] = [
 const HIDDEN_DATA_DIR: &str = "/.kraft-data";
 /// This file names the history of a node's metadata. It is beside the data, and in the container's directory.
 const HISTORY: &str = "kraft-history";
+/// By this `kraft compose up` finds the warning in a container's log.
+pub(crate) const WITHOUT_RECORDS: &str = "this broker starts without its records";
 
 pub(super) fn data_dir(context: &Context) -> io::Result<PathBuf> {
     let place = place(context)?;
@@ -46,8 +48,8 @@ pub(super) fn data_dir(context: &Context) -> io::Result<PathBuf> {
         .unwrap_or(short_id(&new_id()).to_owned());
     if earlier.as_ref() != Some(&history) {
         if earlier.is_some() {
-            // Still true: the records stay in their volume. Kafka cannot use them without their metadata either.
-            context.print_error("warning: this broker starts without its records, because its ZooKeeper has lost its data");
+            // Still true: the records stay in their volume. For `compose up --wait` this is a gap.
+            context.print_error(&format!("warning: {WITHOUT_RECORDS}, because its ZooKeeper has lost its data: give that a volume, too"));
         }
         context.container.prepare_write(&place.join(HISTORY))?;
         if context.container.is_in_volume(&place) {

@@ -3,7 +3,8 @@
 //! Such a process has the rights of the user. So two lists say what may reach it: the commands that
 //! a script may name, and the variables. Its paths go through `kraft_platform::stand_in`.
 
-use std::io;
+use std::fs::File;
+use std::io::{self, Write};
 use std::process::{Command, ExitStatus};
 use std::time::Duration;
 
@@ -12,6 +13,7 @@ use kraft_platform::stand_in::{StandIn, VARIABLE_PREFIX};
 use kraft_shell::{Context, NOT_FOUND, Status, unsupported};
 use rustix::process::{Pid, Signal, kill_process};
 
+use crate::container::files::TOPICS_NOTE;
 use crate::container::process::exit_code;
 
 /// The commands that are clients of a cluster, with their aliases. The others start programs, or
@@ -101,8 +103,19 @@ pub(super) fn run(context: &Context, arguments: &[&str]) -> io::Result<ExitStatu
 pub(super) fn run_client(context: &Context, arguments: &[&str]) -> Status {
     match exit_code(run(context, arguments)?) {
         NOT_FOUND => Err(unsupported(&format!("'{}'", without_values(arguments).join(" ")))),
-        code => Ok(code),
+        0 => Ok(0),
+        code => note_failed_topic(context, arguments).map(|()| code),
     }
+}
+
+/// For `kraft compose up --wait`, which looks whether that topic exists in the end.
+fn note_failed_topic(context: &Context, arguments: &[&str]) -> io::Result<()> {
+    let mut words = arguments.iter().flat_map(|word| word.splitn(2, '='));
+    let topic = words.find(|word| *word == "--topic").and_then(|_| words.next());
+    let Some(topic) = topic.filter(|_| arguments.contains(&"--create")) else { return Ok(()) };
+    let mut note =
+        File::options().append(true).create(true).open(context.private_path(TOPICS_NOTE))?;
+    note.write_all(format!("{topic}\n").as_bytes())
 }
 
 /// The first words of a command, and the names of its options. Their values may be passwords.

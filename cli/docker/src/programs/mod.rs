@@ -15,7 +15,7 @@
 //! | `probes`, `curl` | `nc`, `curl`, `wget` and `cub` |
 
 mod curl;
-mod data;
+pub(crate) mod data;
 pub(crate) mod foreign_variables;
 mod kraft;
 mod node;

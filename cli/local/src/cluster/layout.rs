@@ -258,7 +258,8 @@ impl Cluster {
 
     /// `listeners` of a node.
     pub fn listeners(&self, node: &Node) -> String {
-        let protocol = self.protocol();
+        let has_own_login = self.in_containers && self.access.is_secured();
+        let protocol = if has_own_login { "SASL_PLAINTEXT" } else { self.protocol() };
         let broker = node.broker_port.map(|port| format!("{protocol}://127.0.0.1:{port}"));
         let controller = node.controller_port.map(|port| format!("CONTROLLER://127.0.0.1:{port}"));
         let host = node.host_port.map(|port| format!("HOST://{}:{port}", self.host_interface()));

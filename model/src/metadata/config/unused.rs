@@ -15,7 +15,9 @@ pub(super) struct Unused {
 /// defaults of topics have their reason in [`super::TOPIC_KEYS`].
 pub fn why(name: &str) -> Option<&'static str> {
     let is_it = |known: &&str| *known == name || (known.ends_with('.') && name.starts_with(*known));
-    PROTECTING.iter().chain(UNUSED).find(|unused| unused.names.iter().any(is_it)).map(|it| it.why)
+    let unused = PROTECTING.iter().chain(UNUSED).find(|unused| unused.names.iter().any(is_it));
+    // Such a name is a slip for `ssl.client.auth`, without which a listener admits everybody.
+    unused.filter(|_| !name.contains("ssl.client.")).map(|it| it.why)
 }
 
 /// Why a node does not take this value of a key without effect: it asks for a protection that kraft would not give.
@@ -72,7 +74,7 @@ pub(super) const UNUSED: &[Unused] = &[
         "delegation.token.",
         "password.encoder.", "principal.builder.", "sasl.", "security.",
     ] },
-    Unused { why: "kraft runs no Java classes", names: &["authorizer."] },
+    Unused { why: "kraft runs no Java classes", names: &["authorizer.zookeeper."] },
     Unused { why: "a broker serves clients once it has read the ACLs", names: &["early.start.listeners"] },
     Unused { why: "all listeners have the same value", names: &["listener.name."] },
     Unused { why: "kraft has its own implementation of TLS, and recognises the type of a file", names: &["ssl."] },
