@@ -37,7 +37,7 @@ class User(Shell):
         return super().attempt(*line, "--command-config", self.dir / f"{self.name}.conf", **options)
 
     def health(self):
-        code, out, said = self.attempt("health -o json --waive unchecked-quorum,unchecked-topics,unchecked-defaults")
+        code, out, said = self.attempt("health -o json --waive unchecked-quorum,unchecked-topics,unchecked-defaults,unchecked-moves,unchecked-disks")
         assert code in (0, 3), said
         health = json.loads(out)
         assert health["healthy"] == (code == 0), health

@@ -12,7 +12,6 @@ from harness import CACHE, ROOT, kafka_libraries, run
 from surroundings import BUILT, GRADLE, HERE, VENV, launcher_project, plain, postgres, postgres_for_spring, redis
 
 FILE = 'cat "$KRAFT_SCRATCH/out.jsonl"'
-IGNORE_FAILED_WRITES = ["price_relay", "PriceRelay"]
 ONCE = ("--promise", "exactly-once")
 LOST = ("lost-results",)
 
@@ -111,7 +110,7 @@ def unseen(language, step, command):
     """The applications of one folder. Any broken promise counts, because their authors knew no kinds of findings."""
     cases = json.loads((HERE / "unseen" / language / "cases.json").read_text())
     return {name: Case(command(name), ("",), step, "unseen", ("--promise", it["promise"], *["--ordered"] * it["ordered"]),
-                       it["output"], it["id"], it["input"], name in IGNORE_FAILED_WRITES) for name, it in cases.items()}
+                       it["output"], it["id"], it["input"]) for name, it in cases.items()}
 
 
 @cache
@@ -173,8 +172,8 @@ CASES = {
     **python("retry_reorders", "reordered-results", promise=("--ordered",)),
     **python("slow_handler", "endless-repeats", output=FILE),
     **python("offset_without_plus_one", "lasting-lag", output=FILE),
-    **python("stale_commit", "foreign-commit"),
-    **python("shared_transactional_id", "shared-transactional-id", promise=ONCE),
+    **python("stale_commit", "foreign-commit", warns=True),
+    **python("shared_transactional_id", "shared-transactional-id", promise=ONCE, warns=True),
     **python("reads_aborted", "aborted-results", output=FILE, input="aborted"),
     **python("share_never_accepts", "endless-repeats", output=FILE),
     **python("acks_one", "lost-results"),

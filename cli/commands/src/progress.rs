@@ -6,6 +6,8 @@ use std::time::{Duration, Instant};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 const QUIET: Duration = Duration::from_secs(1);
+/// Work that takes longer gets a line for each step in a log.
+const QUIET_IN_LOGS: Duration = Duration::from_secs(20);
 
 /// A bar that draws nothing for its first second, so that quick commands do not flicker.
 #[derive(Debug)]
@@ -53,6 +55,14 @@ impl Progress {
 
     pub(crate) fn step(&self) {
         self.bar.inc(1);
+        if self.shows_at.is_none() && self.bar.elapsed() > QUIET_IN_LOGS {
+            let steps = self.bar.length().unwrap_or_default();
+            kraft_output::notice(&format!(
+                "{}: {} of {steps}",
+                self.bar.message(),
+                self.bar.position()
+            ));
+        }
     }
 
     fn new(template: &str, total: Option<u64>) -> Progress {

@@ -53,8 +53,8 @@ mod plan;
 
 pub use engine::{Conclusion, Discovery, run, sweep_after_test, watch};
 pub use judge::{
-    Acceptance, Actor, Cause, Criteria, Disturbance, Finding, IdRule, Moment, Observation, Outcome,
-    Output, Promise, Scenario, ScenarioSummary, Selection, Sighting, Sink, SinkKind, Summary,
-    Verdict, ViolationKind, has_secret, masked, secrets_in,
+    Acceptance, Actor, Cause, Criteria, Disturbance, Expected, Finding, IdRule, Moment,
+    Observation, Outcome, Output, Promise, Scenario, ScenarioSummary, Selection, Sighting, Sink,
+    SinkKind, Statement, Summary, Tally, Verdict, ViolationKind, has_secret, masked, secrets_in,
 };
 pub use plan::{Content, Delivery, Host, HttpTarget, Plan, Requests, Task};

@@ -1,4 +1,5 @@
 """Correct building blocks on confluent-kafka."""
+import os
 import time
 
 from common import LIBRDKAFKA, NAME, log
@@ -50,6 +51,13 @@ class Reader:
 
 def producer(settings=()):
     return Producer({**LIBRDKAFKA, "enable.idempotence": True, **dict(settings)})
+
+
+def exit_if_failed(error, _):
+    """For `on_delivery`: nothing is committed after a failed write."""
+    if error:
+        log("write failed:", error)
+        os._exit(1)
 
 
 def deliver(writer, results):

@@ -7,6 +7,7 @@ use std::time::Duration;
 use clap::builder::{NonEmptyStringValueParser, PossibleValuesParser, TypedValueParser};
 use kraft_crash::{
     Criteria, Delivery, HttpTarget, IdRule, Output, Plan, Promise, Requests, Scenario, Selection,
+    Statement,
 };
 use kraft_formats::moment::duration_ms;
 use kraft_local::chaos;
@@ -40,7 +41,8 @@ pub(super) const DEFAULT_NAME: &str = "kraft-crash.toml";
 /// Exit codes: 0 the promise held or all findings are accepted, 3 it was broken, 1 nothing could be
 /// judged.
 ///
-/// JSON: {verdict, promise, ordered, error, findings: [{kind, warning, accepted, scenario, what,
+/// JSON: {verdict, promise, ordered, error, places: [{place, expected, count, of, scenario}],
+/// findings: [{kind, warning, accepted, scenario, what,
 /// example, timeline: [{ms, from, to, text}], log, cause, mistake, cure, repeat, also_in}], report:
 /// [FINDING], scenarios: [{name, outcome, reason, repeats, seconds}], ignored_fields, notes, untested,
 /// gone: [{scenario, kind, cause}]}. With --init: {file, open}.
@@ -119,6 +121,10 @@ pub struct CrashTestArgs {
     /// different places write INPUT=RESULT: /id=/order/id, /id=key, or response:/id=/id
     #[arg(long, value_name = "key|POINTER")]
     id: Option<IdRule>,
+    /// What a topic, table or stub must get in every run, as in 'table orders=every-id': every-id, one-of,
+    /// after-failure or not-by-id [default: the strictest that fits]. Can be given several times
+    #[arg(long, value_name = "PLACE=WHAT")]
+    expect: Vec<Statement>,
     /// Do not compare this field of the results: a JSON pointer, 'header NAME' or 'column N'. Those that
     /// differ between undisturbed runs are found without it. Can be given several times
     #[arg(long, value_name = "FIELD")]
@@ -305,6 +311,7 @@ impl CrashTestArgs {
             id: self.id.clone(),
             ignored_fields: self.ignore.clone(),
             output,
+            statements: self.expect.clone(),
             via: self.via.clone(),
             check: self.check.clone(),
             selection: Selection {

@@ -26,7 +26,7 @@ pub(super) fn page(summary: &Summary) -> String {
     let rows: String = summary.scenarios.iter().map(scenario_row).collect();
     // The table says which scenarios have passed or were skipped, so no paragraph repeats that.
     let mut paragraphs = String::new();
-    for line in [text::errors(summary), text::remarks(summary)].concat() {
+    for line in [text::counts(summary), text::errors(summary), text::remarks(summary)].concat() {
         paragraphs += &format!("<p>{}</p>\n", escaped(&line));
     }
     body += &format!("<h2>Scenarios</h2>\n<table>\n{rows}</table>\n{paragraphs}");

@@ -3,12 +3,13 @@
 //! The file has the options that were given, and what the run has shown, each with its evidence in
 //! a comment. What the run leaves ambiguous stays open.
 
+use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-use kraft_crash::{Discovery, Observation, Sink, SinkKind, has_secret};
+use kraft_crash::{Discovery, Observation, Plan, Sink, SinkKind, has_secret};
 use kraft_local::cluster::NewCluster;
-use kraft_output::{Context, Failure, command, counted};
+use kraft_output::{Context, Failure, command, counted, notice};
 use serde_json::json;
 
 use super::args::CrashTestArgs;
@@ -19,6 +20,9 @@ use super::host::CommandHost;
 const PARTITIONS: (&str, &str) = ("num.partitions", "3");
 /// A comment names at most so many fields of a result.
 const SHOWN_FIELDS: usize = 6;
+const STATEMENTS: &str = "What each place must get in every run: every-id, one-of (several places), after-failure (dead letters) or not-by-id.";
+/// The URLs of PostgreSQL begin so, as do `postgresql+psycopg://` and the like.
+const POSTGRESQL: [&str; 3] = ["postgres", "jdbc:postgresql:", "r2dbc:postgresql:"];
 
 pub(super) fn run(args: &CrashTestArgs) -> Result<(), Failure> {
     let path = args.file();
@@ -32,6 +36,7 @@ pub(super) fn run(args: &CrashTestArgs) -> Result<(), Failure> {
     let mut given = given_options();
     let secrets = take_secrets(&mut given, args)?;
     let discovery = watch(args, &mut given)?;
+    let proposed = proposed_statements(&discovery.observation, &given);
 
     let mut file = NewFile { draft: Draft::new(), given, discovery: &discovery };
     file.add_command(args, directory.as_deref());
@@ -40,6 +45,8 @@ pub(super) fn run(args: &CrashTestArgs) -> Result<(), Failure> {
     file.add_connections();
     file.add_results()?;
     file.add_id();
+    add_values(&mut file.given, "expect", proposed);
+    file.add_given(STATEMENTS, &["expect"]);
     file.add_other_options();
     let Draft { text, open } = file.draft;
     std::fs::File::create_new(path)
@@ -61,15 +68,19 @@ pub(super) fn run(args: &CrashTestArgs) -> Result<(), Failure> {
 
 /// Watches the application with several partitions, unless it reads only the first one.
 fn watch(args: &CrashTestArgs, given: &mut Vec<Given>) -> Result<Discovery, Failure> {
-    let plan = args.plan();
+    let mut plan = args.plan();
+    if let Some(name) = unnamed_database(&plan)? {
+        notice(&format!("the application gets a copy of the database in {name}"));
+        add_values(given, "database", vec![name.clone()]);
+        plan.criteria.output.database = Some(name);
+    }
     let host = CommandHost::new(&args.new, plan.seed);
     let (key, value) = PARTITIONS;
     let is_given = plan.cluster.settings.iter().any(|(own, _)| own == key);
     let settings = [&[(key.to_owned(), value.to_owned())], plan.cluster.settings].concat();
     let cluster =
         if is_given { plan.cluster } else { NewCluster { settings: &settings, ..plan.cluster } };
-    let discovery = match kraft_crash::watch(&kraft_crash::Plan { cluster, ..plan.clone() }, &host)
-    {
+    let discovery = match kraft_crash::watch(&Plan { cluster, ..plan.clone() }, &host) {
         Ok(discovery) if discovery.skips_partitions && !is_given => {
             kraft_crash::watch(&plan, &host)
                 .map(|again| Discovery { skips_partitions: true, ..again })
@@ -82,6 +93,45 @@ fn watch(args: &CrashTestArgs, given: &mut Vec<Given>) -> Result<Discovery, Fail
     };
     host.finish();
     discovery
+}
+
+/// Returns the variable of a PostgreSQL database that no option names. The input must not reach the user's real rows.
+fn unnamed_database(plan: &Plan<'_>) -> Result<Option<String>, Failure> {
+    let exported = std::env::vars_os()
+        .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+    let mut variables = BTreeMap::from_iter(exported.chain(plan.env.iter().cloned()));
+    variables.retain(|name, value| {
+        value.contains("://")
+            && POSTGRESQL.iter().any(|scheme| value.starts_with(scheme))
+            && !plan.criteria.via.contains(name)
+    });
+    let mut names =
+        Vec::from_iter(variables.into_keys().filter(|_| plan.criteria.output.database.is_none()));
+    if names.len() > 1 {
+        return Err(Failure::usage("the application could write to a real database")
+            .because(format!("{} each have one", names.join(" and ")))
+            .next("name the one that it uses with --database, so that it gets a copy"));
+    }
+    Ok(names.pop())
+}
+
+/// The values of `--expect` for the places that have the id, if nothing is open about it and the user has stated nothing.
+fn proposed_statements(observation: &Observation, given: &[Given]) -> Vec<String> {
+    let values =
+        |name: &str| given.iter().find(|option| option.name == name).map(|option| &option.values);
+    let is_place = |sink: &&Sink| match sink.kind {
+        SinkKind::Topic => values("output-topic").is_none_or(|names| names.contains(&sink.name)),
+        SinkKind::Table => values("output-table").is_none_or(|names| names.contains(&sink.name)),
+        SinkKind::Stub | SinkKind::Lines => true,
+        SinkKind::InnerTopic => false,
+    };
+    let has_one_id = observation.ids.len() == 1 && observation.has_id_for_each_record();
+    let is_settled = has_one_id
+        && values("expect").is_none()
+        && values("id").is_none_or(|id| *id == observation.ids);
+    let statements = observation.sinks.iter().filter(is_place).map(|sink| &sink.statement);
+    let by_id = statements.filter(|statement| is_settled && statement.expected.is_by_id());
+    by_id.map(|statement| format!("{}={}", statement.place, statement.expected.name())).collect()
 }
 
 /// Takes the variables with secrets out of `--env`, and returns their names. Fails for any other

@@ -3,7 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use kraft_crash::{Finding, Moment, Outcome, Scenario, Sighting, Summary, Verdict};
+use kraft_crash::{
+    Expected, Finding, Moment, Outcome, Scenario, Sighting, Summary, Tally, Verdict,
+};
 use kraft_output::{counted, visible};
 
 /// A line names at most so many scenarios or fields.
@@ -20,7 +22,8 @@ pub(super) struct Advice {
 pub(super) fn summary(summary: &Summary) -> String {
     let mut paragraphs: Vec<String> = summary.findings.iter().map(finding).collect();
     paragraphs.extend(summary.report.iter().map(crate::report::finding));
-    paragraphs.push(printable_lines(&details(summary)) + &headline(summary));
+    paragraphs
+        .push(printable_lines(&[details(summary), counts(summary)].concat()) + &headline(summary));
     paragraphs.join("\n")
 }
 
@@ -72,6 +75,23 @@ pub(super) fn advice(finding: &Finding) -> Vec<Advice> {
 /// Returns the lines about all that is no finding.
 pub(super) fn details(summary: &Summary) -> Vec<String> {
     [errors(summary), uneventful_scenarios(summary), remarks(summary)].concat()
+}
+
+/// Returns a line for each place of results.
+pub(super) fn counts(summary: &Summary) -> Vec<String> {
+    let width = summary.places.iter().map(|tally| tally.place.chars().count()).max().unwrap_or(0);
+    let line = |tally @ Tally { place, count, scenario, .. }: &Tally| {
+        let amount = match (tally.of, tally.lost()) {
+            (Some(all), 0) => format!("{count} of {all}"),
+            (Some(all), lost) => format!("{count} of {all}   {lost} lost in {scenario}"),
+            (None, _) if tally.expected == Expected::AfterFailure => {
+                format!("at most {}", counted(*count, "dead letter"))
+            }
+            (None, _) => format!("{}, not by id", counted(*count, "result")),
+        };
+        format!("{place:<width$}   {amount}")
+    };
+    summary.places.iter().map(line).collect()
 }
 
 /// Returns a line for each scenario that could not be run.

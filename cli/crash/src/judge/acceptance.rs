@@ -14,8 +14,7 @@ pub struct Acceptance {
     pub cause: Cause,
     /// These have shown it. If one no longer does, the verdict says so.
     pub scenarios: Vec<Scenario>,
-    /// These have not shown it, but may: it depends on the very moment of a kill, or another
-    /// mistake has come first.
+    /// These have shown it only in a run that they have shared, or the user knows that they may.
     pub by_chance: Vec<Scenario>,
 }
 

@@ -45,7 +45,7 @@ impl Summary {
             acceptance.by_chance.retain(|scenario| !self.has_judged(scenario));
         }
         for sighting in &self.sightings {
-            self.add_acceptance(&mut all, sighting, criteria);
+            Summary::add_acceptance(&mut all, sighting, criteria);
         }
         for Acceptance { scenarios, by_chance, .. } in &mut all {
             by_chance.retain(|scenario| !scenarios.contains(scenario));
@@ -63,7 +63,7 @@ impl Summary {
         Ok(all)
     }
 
-    fn add_acceptance(&self, all: &mut Vec<Acceptance>, sighting: &Sighting, criteria: &Criteria) {
+    fn add_acceptance(all: &mut Vec<Acceptance>, sighting: &Sighting, criteria: &Criteria) {
         let Sighting { ref scenario, kind, cause } = *sighting;
         // The user may have split one mistake into several tables, each with its own comment.
         let is_same = |known: &Acceptance| (known.kind, known.cause) == (kind, cause);
@@ -75,27 +75,13 @@ impl Summary {
             all.len() - 1
         });
         let Acceptance { scenarios, by_chance, .. } = &mut all[index];
-        let mut possible = Vec::new();
         // The scenarios that share a run may be others the next time.
         if scenario.disturbances().len() > 1 && !criteria.selection.may_have_pair(scenario) {
-            possible.extend(scenario.disturbances().iter().copied().map(Scenario::single));
+            let parts = scenario.disturbances().iter().copied().map(Scenario::single);
+            let new = Vec::from_iter(parts.filter(|part| !by_chance.contains(part)));
+            by_chance.extend(new);
         } else if !scenarios.contains(scenario) {
             scenarios.push(scenario.clone());
-        }
-        for other in self.scenarios.iter().map(|entry| &entry.scenario) {
-            let is_masked = |seen: &Sighting| seen.scenario == *other && seen.kind == kind;
-            let is_alike = scenario.ends_processes() && other.ends_processes()
-                || other.interrupts()
-                    && scenario.interrupts()
-                    && self.sightings.iter().any(is_masked);
-            if is_alike && other.disturbances().len() == 1 && self.has_judged(other) {
-                possible.push(other.clone());
-            }
-        }
-        for other in possible {
-            if !by_chance.contains(&other) {
-                by_chance.push(other);
-            }
         }
     }
 

@@ -91,32 +91,6 @@ impl Baseline {
         all
     }
 
-    /// Returns the results in a source in which the undisturbed runs have nothing, or have other ids
-    /// only. The latter does not count for a row, which may be in the wrong one of two usual tables.
-    pub(super) fn misplaced<'a>(
-        &self,
-        output: &'a [Record],
-        id: Option<&IdRule>,
-    ) -> Vec<&'a Record> {
-        let mut sources_by_id = BTreeMap::<&str, BTreeSet<&str>>::new();
-        for (source, expectation) in self.sources.iter().filter(|_| self.sources.len() > 1) {
-            for result in expectation.agreements().flat_map(|agreement| &agreement.results) {
-                if let Some(id) = id_of(id, result) {
-                    sources_by_id.entry(id).or_default().insert(source);
-                }
-            }
-        }
-        let is_misplaced = |result: &&Record| {
-            let source = result.source();
-            if !self.sources.contains_key(source) {
-                return !self.uncompared.iter().any(|usual| usual == source);
-            }
-            let usual = id_of(id, result).and_then(|id| sources_by_id.get(id));
-            !result.is_row() && usual.is_some_and(|usual| !usual.contains(source))
-        };
-        output.iter().filter(is_misplaced).collect()
-    }
-
     /// Describes the first stable field in which the two differ: `/total is 3 instead of 4`.
     pub(super) fn first_difference(&self, result: &Record, expected: &Record) -> Option<String> {
         self.sources.get(result.source())?.first_difference(result, expected)

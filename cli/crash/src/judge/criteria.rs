@@ -6,8 +6,8 @@ use serde::Serialize;
 
 use super::acceptance::Acceptance;
 use super::id::IdRule;
-use super::scenario::{Scenario, Selection};
-use super::table::Disturbance;
+use super::ledger::Statement;
+use super::scenario::Selection;
 
 /// The delivery guarantee that the application claims.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize)]
@@ -48,6 +48,8 @@ pub struct Criteria {
     /// `--ignore`: these fields of the results, and those inside them, are never compared.
     pub ignored_fields: Vec<String>,
     pub output: Output,
+    /// `--expect`: what some places must get.
+    pub statements: Vec<Statement>,
     /// `--via`: the application reaches the address in each of these variables through a proxy.
     pub via: Vec<String>,
     /// `--check`: this shell command runs after each scenario, and fails if the results are wrong.
@@ -79,17 +81,5 @@ impl Output {
             || !self.stubs.is_empty()
             || self.database.is_some()
             || self.is_unknown
-    }
-}
-
-impl Criteria {
-    /// Whether lost or wrong results in this scenario are only a warning.
-    ///
-    /// Most applications ignore a write that has failed for good, and brokers seldom give such an
-    /// error. So that breaks the promise only if the user has asked for more than the usual test.
-    pub(super) fn is_lenient_in(&self, scenario: &Scenario) -> bool {
-        let is_usual_test =
-            self.selection.only.is_empty() && !self.selection.is_thorough && !self.is_strict;
-        is_usual_test && scenario.has(Disturbance::WriteError)
     }
 }

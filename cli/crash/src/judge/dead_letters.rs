@@ -20,8 +20,6 @@ pub(super) struct DeadLetters<'a> {
     pub excused: Vec<&'a Record>,
     /// The topics, stubs and tables that have these letters.
     sources: BTreeSet<&'a str>,
-    /// The same for those that have other results without a fault.
-    usual_sources: BTreeSet<&'a str>,
     /// These sources have records that only a fault has caused, and that name no input.
     nameless_sources: BTreeSet<&'a str>,
     /// The application writes to these topics when a call fails, and reads them.
@@ -50,11 +48,9 @@ enum Match {
 impl Judge {
     pub(super) fn dead_letters<'a>(&'a self, run: &'a Run) -> DeadLetters<'a> {
         let mut found = DeadLetters::default();
-        if run.scenario.is_undisturbed() {
-            return found;
-        }
-        let mut letters = self.results_in_unusual_places(run);
-        for record in &run.further_records {
+        let is_letter = |result: &&Record| self.ledger.has_letters(result.source(), &run.scenario);
+        let mut letters = Vec::from_iter(run.output.iter().filter(is_letter));
+        for record in run.further_records.iter().filter(|_| !run.scenario.is_undisturbed()) {
             if run.activity.reads(record.source()) {
                 found.retry_topics.insert(record.source());
             } else {
@@ -69,27 +65,12 @@ impl Judge {
             let named = clues.records_named_by(letter, self.id_of(letter));
             if named.is_empty() {
                 found.nameless_sources.insert(letter.source());
-            } else if self
-                .baseline
-                .as_ref()
-                .is_some_and(|known| known.sources.contains_key(letter.source()))
-            {
-                found.usual_sources.insert(letter.source());
             } else {
                 found.sources.insert(letter.source());
             }
             found.excused.extend(named);
         }
         found
-    }
-
-    /// Returns the results that are in another place than their records lead to without a fault.
-    fn results_in_unusual_places<'a>(&'a self, run: &'a Run) -> Vec<&'a Record> {
-        if let Some(baseline) = self.baseline_for(run) {
-            return baseline.misplaced(&run.output, self.criteria.id.as_ref());
-        }
-        let is_unusual = |result: &&Record| self.silent_topics.contains(result.source());
-        run.output.iter().filter(is_unusual).collect()
     }
 
     /// With `--id` the clues are ids and keys, and without it any field that is unique.
@@ -150,9 +131,6 @@ impl DeadLetters<'_> {
         let mut untested = Vec::new();
         for source in self.sources.iter().copied().map(described_source) {
             untested.push(format!("what becomes of the dead letters in {source}"));
-        }
-        for source in self.usual_sources.iter().copied().map(described_source) {
-            untested.push(format!("whether it is right that a fault sends records to {source} instead of their usual place: they count as dead letters"));
         }
         if self.excused.iter().any(|record| Some(&record.position) == last_record) {
             let what = "whether it recovers: even the last record has only a dead letter";

@@ -6,7 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_model::collect::CollectByInsert;
 
+use super::criteria::{Criteria, Output};
 use super::fields::{IdRank, last_name};
+use super::id::IdRule;
+use super::ledger::{Ledger, Statement};
 use super::record::{KEY, RESPONSE, Record, TOPIC, by_source, table_of_source};
 use super::run::Run;
 
@@ -31,6 +34,8 @@ pub struct Sink {
     /// The names of the fields of its first result. Their values may be secret.
     pub fields: Vec<String>,
     pub has_id: bool,
+    /// The strictest statement that fits, with the first of the ids.
+    pub statement: Statement,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -69,6 +74,11 @@ impl Observation {
         results.retain(|result| kind_of(result.source()) != SinkKind::InnerTopic);
         let best = best_candidates(&run.input, &results);
 
+        let mut id = best.first().and_then(|candidate| candidate.rule().parse::<IdRule>().ok());
+        id.iter_mut().for_each(|rule| rule.learn_columns(&[run]));
+        let output = Output { stubs: stubs.to_vec(), ..Output::default() };
+        let Ledger(places) = Ledger::learn(&Criteria { id, output, ..Criteria::default() }, &[run]);
+
         let has_id = |result: &&Record| {
             let is_id = |value| best.iter().any(|candidate| candidate.ids.contains(value));
             result.fields().iter().any(|field| is_id(field.value))
@@ -82,6 +92,10 @@ impl Observation {
                 .map(str::to_owned)
                 .collect(),
             has_id: results.iter().any(has_id),
+            statement: Statement {
+                place: places[source].name.clone(),
+                expected: places[source].expected,
+            },
         };
         Observation {
             records: run.input.len(),

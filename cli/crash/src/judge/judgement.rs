@@ -12,9 +12,11 @@ use super::causes::{Cause, Diagnosis};
 use super::criteria::{Criteria, Promise};
 use super::diagnosis::diagnose;
 use super::history::Moment;
+use super::ledger::{Account, Expected, Tally};
 use super::oracles::Judge;
 use super::run::Run;
 use super::scenario::Scenario;
+use super::self_test::statement;
 use super::table::Disturbance;
 use super::timeline::timeline;
 use super::violation::{Violation, ViolationKind};
@@ -27,6 +29,7 @@ pub(crate) struct Judgement {
     /// The number of results that are repeated or too high.
     pub(super) repeats: usize,
     pub(super) findings: Vec<Finding>,
+    pub(super) tallies: Vec<Tally>,
     pub(super) report: Vec<ReportFinding>,
     pub(super) notes: Vec<String>,
     /// What this run leaves unjudged, even if it has passed.
@@ -136,7 +139,7 @@ impl Judge {
     pub(crate) fn judgement(&self, run: &Run, repeat_command: &str) -> Judgement {
         let violations = self.violations(run);
         let (mut outcome, reason) = match (violations.first(), run.unreached.first()) {
-            (Some(worst), _) if self.only_warns(run, &violations) => {
+            (Some(worst), _) if self.only_warns(&violations) => {
                 (Outcome::Warned, worst.what.clone())
             }
             (Some(worst), _) => (Outcome::Failed, worst.what.clone()),
@@ -160,6 +163,7 @@ impl Judge {
         let (letters, mut notes) = (self.dead_letters(run), run.notes.clone());
         if findings.iter().any(|finding| finding.kind == ViolationKind::LostResults) {
             notes.extend(letters.refusals());
+            notes.extend(self.other_statements(run));
         }
         if run.exits > 0 && outcome == Outcome::Passed {
             notes.push("it has exited by itself, and has passed because kraft starts it again, as a service manager would".to_owned());
@@ -171,7 +175,51 @@ impl Judge {
         }
         untested.extend(run.untested.iter().cloned());
         let (repeats, outages) = (self.repeats(run), run.outages.clone());
-        Judgement { outcome, reason, repeats, findings, report, notes, untested, outages }
+        Judgement {
+            outcome,
+            reason,
+            repeats,
+            findings,
+            tallies: self.tallies(run),
+            report,
+            notes,
+            untested,
+            outages,
+        }
+    }
+
+    /// For a run with a loss: what the user could state about the places whose expectation kraft has chosen.
+    fn other_statements(&self, run: &Run) -> Vec<String> {
+        let (accounts, mut notes) = (self.accounts(run), Vec::new());
+        for (source, place) in self.ledger.0.iter().filter(|(_, place)| !place.is_stated) {
+            let lacks_some =
+                |account: &Account<'_>| account.name == place.name && !account.lacking.is_empty();
+            if run.scenario.is_undisturbed()
+                && accounts.len() > 1
+                && accounts.iter().any(lacks_some)
+            {
+                let other = statement(place, Expected::NotById);
+                notes.push(format!(
+                    "if {} gets only some records on purpose, add {other}",
+                    place.name
+                ));
+            } else if self.has_more_than_usual(run, source) {
+                let other = statement(place, Expected::AfterFailure);
+                notes.push(format!("a fault has sent further records to {}. If these are dead letters, add {other}", place.name));
+            }
+        }
+        notes
+    }
+
+    fn has_more_than_usual(&self, run: &Run, source: &str) -> bool {
+        let usual = self.baseline_for(run).and_then(|baseline| baseline.sources.get(source));
+        let Some(usual) = usual.and_then(|usual| usual.of_all.as_ref()) else { return false };
+        let (ids, own) = (
+            self.ids_of(&usual.results),
+            run.output.iter().filter(|result| result.source() == source),
+        );
+        self.ledger.0[source].expected != Expected::EveryId
+            && own.filter_map(|result| self.id_of(result)).any(|id| !ids.contains(id))
     }
 }
 

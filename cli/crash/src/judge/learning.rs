@@ -2,6 +2,7 @@
 //! the application. If these runs leave nothing to judge by, the test ends without a verdict, so
 //! that nothing passes without having been tested.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use kraft_output::Failure;
@@ -10,6 +11,7 @@ use kraft_text::counted;
 use super::baseline::{Baseline, Ignored};
 use super::field_roles::FieldRoles;
 use super::history::MomentKind;
+use super::ledger::Ledger;
 use super::oracles::Judge;
 use super::profile::{AppProfile, TableUse};
 use super::record::{Record, by_source};
@@ -52,6 +54,8 @@ impl Judge {
             self.roles = FieldRoles::learn(undisturbed, rule, &ignored);
         }
         self.require_matching_id(undisturbed)?;
+        self.ledger = Ledger::learn(&self.criteria, undisturbed);
+        self.ledger.require_places(&self.criteria)?;
         self.baseline = self.baseline_of(undisturbed);
         self.weaknesses = self.weaknesses_in(undisturbed[0], input.is_varied);
         self.require_calls()?;
@@ -65,12 +69,6 @@ impl Judge {
             notes.push(format!(
                 "no result is expected of {requests} that it rejects without any fault ({example})"
             ));
-        }
-        for topic in &self.criteria.output.topics {
-            if !undisturbed.iter().any(|run| run.has_result_in(topic)) {
-                notes.push(format!("the undisturbed runs have no result in '{topic}'"));
-                self.silent_topics.insert(topic.clone());
-            }
         }
         if !self.criteria.output.is_seen() {
             notes.push("only --check has judged the results: the promise applies to --output-topic and --output-command".to_owned());
@@ -106,11 +104,21 @@ impl Judge {
     /// may have its id long before a relay, which often has a timer, writes its event.
     pub(crate) fn least_silence(&self, run: &Run) -> Duration {
         let output = &self.criteria.output;
-        if !run.scenario.is_undisturbed() || output.database.is_none() && !output.is_unknown {
+        if !run.scenario.is_undisturbed() {
             return Duration::ZERO;
         }
         let sources = by_source(&run.output);
-        if output.topics.iter().chain(&output.stubs).any(|name| !sources.contains_key(&**name)) {
+        let awaits_a_place = (output.database.is_some() || output.is_unknown)
+            && output.topics.iter().chain(&output.stubs).any(|name| !sources.contains_key(&**name));
+        let awaits_an_id = || {
+            let accounts = Ledger::learn(&self.criteria, &[run]).accounts(
+                &self.criteria,
+                run,
+                &BTreeSet::new(),
+            );
+            accounts.iter().any(|account| !account.lacking.is_empty())
+        };
+        if awaits_a_place || sources.len() > 1 && awaits_an_id() {
             Duration::MAX
         } else if output.is_unknown || sources.len() > 1 {
             SILENCE_WITHOUT_COMMITS + 2 * run.activity.result_delay()
@@ -241,6 +249,15 @@ impl Judge {
         if undisturbed.iter().all(|run| run.activity.deliveries == 0) {
             return Err(failure_with_log("the application has read no record of the input", first)
                 .next("it asks for the topic, but does not fetch from it"));
+        }
+        let is_without_kafka = |run: &&Run| {
+            run.input.iter().all(Record::is_request)
+                && run.activity.written_ends.is_empty()
+                && run.activity.fetched_ends.is_empty()
+        };
+        if undisturbed.iter().all(is_without_kafka) {
+            return Err(failure_with_log("the application has neither read nor written a record of Kafka", first)
+                .next("let it find the brokers in KAFKA_BOOTSTRAP_SERVERS, or use --env. If its client does not create topics, add --topic NAME"));
         }
         if self.criteria.output.is_seen() && undisturbed.iter().all(|run| run.output.is_empty()) {
             let what = "the application has read the input, but there is no result";

@@ -2,7 +2,8 @@
 //! no clock: the engine gives it the facts of each run, and asks it every question about a verdict.
 //!
 //! ```text
-//!   two undisturbed Runs ──▶ Judge::learn ──┬─▶ Baseline: the results on which they agree
+//!   two undisturbed Runs ──▶ Judge::learn ──┬─▶ Ledger: what each place must get
+//!                                           ├─▶ Baseline: the results on which they agree
 //!                                           └─▶ AppProfile: which scenarios apply
 //!
 //!   the Run of a Scenario ──▶ Judge::violations ──▶ Violation ──▶ Finding ──▶ Summary
@@ -13,6 +14,7 @@
 //! | module | question |
 //! |---|---|
 //! | `criteria`, `id` | What has the user promised, and where are the results? |
+//! | `ledger`, `self_test` | What must each place get, and would a loss there be noticed? |
 //! | `table`, `scenario`, `profile` | Which scenarios exist, and which apply to this application? |
 //! | `record`, `fields`, `run`, `activity`, `history` | What has happened in one run? |
 //! | `settling`, `giving_up` | Is the application done, does it stand still, or has it given a record up? |
@@ -42,6 +44,7 @@ mod history;
 mod id;
 mod judgement;
 mod learning;
+mod ledger;
 mod loss;
 mod oracles;
 mod profile;
@@ -49,6 +52,7 @@ mod record;
 mod run;
 mod scenario;
 mod secrets;
+mod self_test;
 mod settling;
 mod summary;
 mod table;
@@ -71,6 +75,7 @@ pub use id::IdRule;
 pub(crate) use judgement::Judgement;
 pub use judgement::{Finding, Outcome};
 pub(crate) use learning::InputSize;
+pub use ledger::{Expected, Statement, Tally};
 pub(crate) use oracles::Judge;
 pub(crate) use profile::{AppProfile, Port, TableUse};
 pub(crate) use record::{ChangedRow, Partition, Position, REQUESTS, Record, RecordPool, Side};

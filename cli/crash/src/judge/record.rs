@@ -322,6 +322,10 @@ pub(super) fn by_source(records: &[Record]) -> BTreeMap<&str, Vec<&Record>> {
     sources
 }
 
+pub(super) fn source_of_table(table: &str) -> String {
+    format!("{TABLE}{table}")
+}
+
 pub(super) fn table_of_source(source: &str) -> Option<&str> {
     source.strip_prefix(TABLE)
 }

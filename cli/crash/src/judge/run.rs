@@ -115,10 +115,6 @@ impl Run {
         self.activity.has_weak_acks && self.reported(Kind::LostRecords).is_none()
     }
 
-    pub(super) fn has_result_in(&self, topic: &str) -> bool {
-        self.output.iter().any(|result| result.topic() == Some(topic))
-    }
-
     /// Whether the application has committed all of the input, and all that it has written for
     /// itself to read, such as the records of a repartition topic.
     pub(crate) fn has_committed_all(&self) -> bool {

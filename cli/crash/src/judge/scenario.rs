@@ -97,15 +97,6 @@ impl Scenario {
             .any(|one| self.has(*one))
     }
 
-    /// Whether a process ends or loses its partitions in it, at a moment that differs from run to run.
-    pub(super) fn ends_processes(&self) -> bool {
-        use Disturbance::{ClusterFaults, FrozenCopy, SecondCopy};
-        self.disturbances.iter().any(|disturbance| {
-            matches!(disturbance.definition().run_group, RunGroup::Kills | RunGroup::CallKills)
-                || matches!(disturbance, SecondCopy | FrozenCopy | ClusterFaults)
-        })
-    }
-
     /// Whether naming this scenario names the other one: a single disturbance takes its pairs along.
     pub(super) fn includes(&self, other: &Scenario) -> bool {
         match self.disturbances[..] {

@@ -14,6 +14,7 @@ use super::acceptance::Sighting;
 use super::causes::Cause;
 use super::criteria::{Criteria, Promise};
 use super::judgement::{Finding, Judgement, Outcome};
+use super::ledger::Tally;
 use super::oracles::Judge;
 use super::scenario::Scenario;
 
@@ -36,6 +37,8 @@ pub struct Summary {
     pub ordered: bool,
     /// Why there is no verdict, or no complete one.
     pub error: Option<String>,
+    /// How many results each place has got.
+    pub places: Vec<Tally>,
     /// The findings, with the worst first and the warnings last.
     pub findings: Vec<Finding>,
     /// The findings of the report that kraft has not caused, and that the promise does not allow.
@@ -111,10 +114,26 @@ impl Summary {
 
     /// Adds a scenario that has taken so many `seconds`, with its findings.
     pub(crate) fn add(&mut self, scenario: Scenario, judgement: Judgement, seconds: f64) {
-        let Judgement { outcome, reason, repeats, findings, report, notes, mut untested, outages } =
-            judgement;
+        let Judgement {
+            outcome,
+            reason,
+            repeats,
+            findings,
+            tallies,
+            report,
+            notes,
+            mut untested,
+            outages,
+        } = judgement;
         if outcome == Outcome::Skipped {
             untested.push(format!("{scenario}, whose fault was not reached: {reason}"));
+        }
+        for tally in tallies {
+            match self.places.iter_mut().find(|known| known.place == tally.place) {
+                Some(known) if tally.tells_more_than(known) => *known = tally,
+                Some(_) => {}
+                None => self.places.push(tally),
+            }
         }
         for (subject, length) in outages {
             let longest = self.outages.entry(subject).or_default();
@@ -197,7 +216,7 @@ impl Summary {
         let wants_none = !only.is_empty() && only.iter().all(Scenario::is_undisturbed);
         let mut disturbed = self.scenarios.iter().filter(|added| !added.scenario.is_undisturbed());
         if wants_none
-            || !self.findings.is_empty()
+            || self.findings.iter().any(|finding| !finding.warning)
             || disturbed.any(|added| added.outcome != Outcome::Skipped)
         {
             return Ok(());

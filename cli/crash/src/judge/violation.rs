@@ -87,6 +87,11 @@ impl ViolationKind {
         )
     }
 
+    /// Whether it is a mistake that the brokers have seen, which need not harm any result.
+    pub(super) fn is_of_report(self) -> bool {
+        matches!(self, ViolationKind::ForeignCommit | ViolationKind::SharedTransactionalId)
+    }
+
     /// Whether it rests only on values that differ from those of the undisturbed runs.
     pub(super) fn is_of_values(self) -> bool {
         matches!(self, ViolationKind::WrongResults | ViolationKind::CountedTwice)

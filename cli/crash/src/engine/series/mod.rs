@@ -51,6 +51,8 @@ struct Series<'a> {
     threads: usize,
     /// These become the notes of the summary.
     notes: Vec<String>,
+    /// Why a pass would prove nothing.
+    blind_spot: Option<Failure>,
 }
 
 impl<'a> Series<'a> {
@@ -63,11 +65,12 @@ impl<'a> Series<'a> {
             judge: Judge::new(setup.criteria()),
             threads: setup.plan.jobs.unwrap_or(usual_threads),
             notes: Vec::new(),
+            blind_spot: None,
         }
     }
 
     fn run(mut self) -> Conclusion {
-        let attempts = self.run_undisturbed();
+        let mut attempts = self.run_undisturbed();
         let undisturbed = completed(&attempts);
         if let [first, second] = undisturbed[..]
             && let Err(failure) = self.learn(first, second)
@@ -75,9 +78,12 @@ impl<'a> Series<'a> {
             return self.conclude_without_verdict(&attempts, failure);
         }
         let starts_slowly = undisturbed.iter().all(|run| run.start_time > QUICK_START);
+        if let Some(Ok(run)) = attempts.first_mut().map(|attempt| &mut attempt.run) {
+            self.blind_spot = self.judge.test_itself(run).err();
+        }
         let mut all: Vec<Judged> =
             attempts.into_iter().map(|attempt| self.judged(attempt)).collect();
-        if all.iter().any(|judged| judged.outcome() != Outcome::Passed) {
+        if all.iter().any(|judged| !matches!(judged.outcome(), Outcome::Passed | Outcome::Warned)) {
             self.notes
                 .push("no scenario was run, because the undisturbed runs do not pass".to_owned());
             return self.conclude(all, &[]);
@@ -238,6 +244,10 @@ impl<'a> Series<'a> {
             if let Some(reason) = scenario.obstacle(&self.judge.profile) {
                 summary.add_without_run(scenario.clone(), Outcome::Skipped, reason.to_owned());
             }
+        }
+        if first_failure.is_none() && summary.count(Outcome::Failed) == 0 {
+            let unused = self.judge.require_used_places(&summary.places).err();
+            first_failure = self.blind_spot.take().or(unused);
         }
         self.finish(summary, first_failure)
     }

@@ -5,7 +5,7 @@
 //! * `results` asks whether results are lost, wrong or repeated, by their ids and by the baseline.
 //! * `order` asks whether the results of one key keep the order of their input.
 //!
-//! Two findings of the report and the user's own `--check` are violations, too.
+//! The user's own `--check` can find a violation, too. Two findings of the report are warnings.
 
 mod order;
 mod progress;
@@ -22,6 +22,7 @@ use super::comparison::{Comparison, Repeat};
 use super::criteria::Criteria;
 use super::diagnosis::diagnose;
 use super::field_roles::{Breach, FieldRoles};
+use super::ledger::{Account, Ledger, Tally};
 use super::profile::AppProfile;
 use super::record::{Partition, Position, Record};
 use super::run::Run;
@@ -36,8 +37,8 @@ pub(crate) struct Judge {
     pub(super) baseline: Option<Baseline>,
     /// Without `--id`, no field has a role.
     pub(super) roles: FieldRoles,
-    /// The topics of `--output-topic` that have no result in the undisturbed runs.
-    pub(super) silent_topics: BTreeSet<String>,
+    /// It is empty before the undisturbed runs.
+    pub(super) ledger: Ledger,
     /// What the undisturbed runs have shown to be beyond the oracles.
     pub(super) weaknesses: Vec<String>,
     pub profile: AppProfile,
@@ -99,10 +100,22 @@ impl Judge {
         !self.criteria.output.is_seen() && run.failed_check.is_some()
     }
 
-    /// Whether these violations of a run are only warnings. A lack of progress never is one.
-    pub(super) fn only_warns(&self, run: &Run, violations: &[Violation]) -> bool {
-        self.criteria.is_lenient_in(&run.scenario)
-            && !violations.iter().any(|violation| violation.kind.is_lack_of_progress())
+    /// Whether these violations of a run have left its results as they should be.
+    pub(super) fn only_warns(&self, violations: &[Violation]) -> bool {
+        !self.criteria.is_strict && violations.iter().all(|violation| violation.kind.is_of_report())
+    }
+
+    pub(super) fn accounts<'a>(&self, run: &'a Run) -> Vec<Account<'a>> {
+        let excused = self.dead_letters(run).excused;
+        let excused = excused.iter().filter_map(|record| self.id_of(record)).collect_by_insert();
+        self.ledger.accounts(&self.criteria, run, &excused)
+    }
+
+    /// Returns the count of each place, unless the application has not finished.
+    pub(super) fn tallies(&self, run: &Run) -> Vec<Tally> {
+        let records = run.input.iter().filter(|record| self.id_of(record).is_some()).count();
+        let accounts = if self.standstill(run).is_none() { self.accounts(run) } else { Vec::new() };
+        accounts.iter().map(|account| Tally::of(account, records, &run.scenario)).collect()
     }
 
     /// Returns how many results are still to come, or `None` if neither ids nor a baseline say so.
@@ -115,6 +128,7 @@ impl Judge {
         }
         let by_id = self.criteria.id.is_some().then(|| {
             self.input_without_result(run).len()
+                + self.accounts(run).iter().map(|account| account.lacking.len()).sum::<usize>()
                 + self.without_result(run, &run.open_requests).len()
         });
         // Comparing the values takes much longer than counting ids, and can wait until these are there.

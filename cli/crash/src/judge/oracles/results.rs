@@ -1,6 +1,6 @@
 //! These oracles find results that are lost, wrong or repeated, or that must not exist.
 //!
-//! They have two sources. With `--id`, each record of the input must have a result with its id.
+//! They have two sources. With `--id`, each record of the input must have a result with its id, in each place that the ledger says.
 //! With a baseline, the results must be those of the undisturbed runs. A test may have either
 //! source, or both.
 
@@ -29,7 +29,11 @@ const MOST_TRACED: usize = 100;
 impl Judge {
     pub(super) fn lost_results(&self, run: &Run, comparison: &Comparison<'_>) -> Option<Violation> {
         // The ids come first, because they can name the records of the input.
-        let lost = self.input_without_result(run);
+        let (mut lost, mut place) = (self.input_without_result(run), String::new());
+        let poorest = self.accounts(run).into_iter().max_by_key(|account| account.lacking.len());
+        if let Some(account) = poorest.filter(|account| account.lacking.len() > lost.len()) {
+            (lost, place) = (account.lacking, format!(" in {}", account.name));
+        }
         if !lost.is_empty() {
             let noun = if run.input.iter().all(Record::is_request) {
                 "accepted request"
@@ -37,7 +41,7 @@ impl Judge {
                 "record"
             };
             let what = format!(
-                "{} of {} {} no result: {}",
+                "{} of {} {} no result{place}: {}",
                 grouped(lost.len() as u64),
                 counted(run.input.len(), noun),
                 if lost.len() == 1 { "has" } else { "have" },

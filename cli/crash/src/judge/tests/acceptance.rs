@@ -25,8 +25,7 @@ fn a_finding_is_known_by_its_scenario_and_its_kind() {
         accepting(&[losing("kill-under-load"), passing("kill-after-commit"), passing("backlog")]);
     for (run, verdict) in [
         (losing("kill-under-load"), Verdict::Accepted),
-        // Whether a kill shows a mistake depends on its moment.
-        (losing("kill-after-commit"), Verdict::Accepted),
+        (losing("kill-after-commit"), Verdict::Broken),
         (losing("backlog"), Verdict::Broken),
         (losing("kill-before-commit"), Verdict::Broken),
         (killed(orders("out", (1..10).chain([9]))), Verdict::Broken),

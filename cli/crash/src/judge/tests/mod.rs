@@ -4,6 +4,7 @@ mod acceptance;
 mod causes;
 mod discovery;
 mod excuses;
+mod ledger;
 mod oracles;
 mod scenarios;
 mod settling;

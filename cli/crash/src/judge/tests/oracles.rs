@@ -99,8 +99,10 @@ fn a_dead_letter_is_a_result_in_any_form() {
     let mut output = orders("out", 1..10);
     output.push(record("dead", 0, "other", r#"{"id": 0, "error": "refused"}"#));
     for id in ["/id".parse().ok(), None] {
-        let mut judge = by_baseline(Promise::ExactlyOnce, [orders("out", ALL), orders("out", ALL)]);
+        let mut judge = judge_of(Promise::ExactlyOnce);
         judge.criteria.id = id;
+        judge.criteria.output.topics.push("dead".to_owned());
+        let judge = learnt(judge, &[(); 2].map(|()| undisturbed(orders("out", ALL))));
         assert_eq!(kinds(&judge, output.clone()), NONE);
         assert_eq!(kinds(&judge, output[1..].to_vec()), ["lost-results"]);
     }

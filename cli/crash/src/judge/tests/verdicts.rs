@@ -61,9 +61,12 @@ fn a_risk_is_left_out_if_it_has_come_true_in_another_scenario() {
 }
 
 #[test]
-fn a_loss_after_a_write_error_only_warns_unless_the_test_is_strict() {
+fn a_loss_always_fails_and_a_finding_of_the_report_only_if_the_test_is_strict() {
     let mut judge = by_id(Promise::AtLeastOnce);
-    let runs = [run_of("write-error", orders("out", 1..10))];
+    let loss = run_of("write-error", orders("out", 1..10));
+    assert_eq!(conclusion(&judge, &[loss]).verdict, Verdict::Broken);
+    let report = vec![reported(Kind::ForeignCommit, vec![Subject::Client], "")];
+    let runs = [Run { report, ..killed(orders("out", ALL)) }];
     let lenient = conclusion(&judge, &runs);
     assert_eq!((lenient.verdict, lenient.findings[0].warning), (Verdict::Held, true));
     judge.criteria.is_strict = true;
