@@ -91,7 +91,10 @@ fn six_replicas_get_their_answer_from_the_theorem() {
 fn power_failures_and_lost_disks_are_counted_apart() {
     let tolerance = |options: &str| {
         let line = format!("durability --replication-factor 4 --output json --set {options}");
-        let answer = serde_json::from_str::<Value>(&prints(0, &line, &[])).expect("JSON");
+        // A search that takes long prints its progress behind the answer.
+        let printed = prints(0, &line, &[]);
+        let mut documents = serde_json::Deserializer::from_str(&printed).into_iter::<Value>();
+        let answer = documents.next().expect("an answer").expect("JSON");
         let keys = ["proved", "tolerated_lost_disks", "tolerates_all_power_failures"];
         json!(keys.map(|key| &answer["answers"][0]["data_loss"][key]))
     };
