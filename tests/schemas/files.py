@@ -103,7 +103,7 @@ class Directories(Project):
     def test_a_tree_is_registered_in_the_order_of_its_references_and_checked(self):
         self.write({"s/a.avsc": record("tree.A", z="Z"), "s/z.avsc": record("tree.Z", n="int"), "s/carts-key.avsc": '"string"',
                     "s/web/click.json": having(at=NUMBER), "s/web/example.json": {"at": 1}})
-        self.kraft("schemas", "check", "s", says="4 schemas: 0 compatible, 4 new")
+        self.kraft("schemas", "check", "s", "--waive", "new-subject", says="4 schemas: 0 compatible, 4 new")
         self.kraft("schemas", "check", "s", "--require-subject", code=3, says="there is no subject 'tree.A'")
         first = self.kraft("schemas", "register", "s", "-o", "json", says="left out 1 file")
         self.assertEqual({entry["subject"]: len(entry["references"]) for entry in json.loads(first)},
