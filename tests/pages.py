@@ -45,7 +45,6 @@ NOT_RUN = {
     "kraft check --report check.xml": "a step of .ci/run, with another name",
     "target/debug/kraft-simulation --seeds *": "a step of .ci/run",
     "kraft sim *": "minutes; tests/tests/cluster/releases/sim.rs runs it with fewer clusters",
-    "tests/releases/*": "builds a release; .ci/long does it",
     "tests/interop/*": "steps of .ci/run and .ci/long",
     "docs/security.md#joining-by-a-token": "several machines; tests/tests/cluster/joining.rs does the same",
     "docs/upgrading.md#upgrade-each-node": "two releases; tests/interop/upgrade.py runs these commands",
