@@ -6,8 +6,8 @@ use serde::Serialize;
 
 use super::acceptance::Acceptance;
 use super::id::IdRule;
-use super::ledger::Statement;
 use super::scenario::Selection;
+use super::statement::Statement;
 
 /// The delivery guarantee that the application claims.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize)]

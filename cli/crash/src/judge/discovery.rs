@@ -9,9 +9,10 @@ use kraft_model::collect::CollectByInsert;
 use super::criteria::{Criteria, Output};
 use super::fields::{IdRank, last_name};
 use super::id::IdRule;
-use super::ledger::{Ledger, Statement};
+use super::ledger::Ledger;
 use super::record::{KEY, RESPONSE, Record, TOPIC, by_source, table_of_source};
 use super::run::Run;
+use super::statement::Statement;
 
 /// What one run has shown of the results.
 #[derive(Clone, Debug, Default)]

@@ -4,7 +4,6 @@
 //! gets the strictest expectation that fits the undisturbed runs. The baseline can add a finding to these, and excuses none.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::str::FromStr;
 
 use kraft_model::collect::CollectByInsert;
 use kraft_output::Failure;
@@ -14,29 +13,10 @@ use super::criteria::Criteria;
 use super::record::{Record, by_source, source_of_table, table_of_source};
 use super::run::Run;
 use super::scenario::Scenario;
+use super::statement::Expected;
 
 /// A place that gets so many of the ids loses the others, and is no filter.
 const NEARLY_ALL_PERCENT: usize = 90;
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Expected {
-    /// Each id of the input has a result here.
-    EveryId,
-    /// Each id has a result in one of the places with this expectation.
-    OneOf,
-    /// It gets dead letters. A record that has one needs no other result.
-    AfterFailure,
-    /// Only the baseline judges it, as it does totals and what a filter has passed.
-    NotById,
-}
-
-/// A value of `--expect`.
-#[derive(Clone, Debug)]
-pub struct Statement {
-    pub place: String,
-    pub expected: Expected,
-}
 
 #[derive(Clone, Debug)]
 pub(super) struct Place {
@@ -75,46 +55,6 @@ pub struct Tally {
 struct Coverage<'a> {
     ids: BTreeSet<&'a str>,
     by_source: BTreeMap<&'a str, BTreeSet<&'a str>>,
-}
-
-impl Expected {
-    const ALL: [Expected; 4] =
-        [Expected::EveryId, Expected::OneOf, Expected::AfterFailure, Expected::NotById];
-
-    pub fn name(self) -> &'static str {
-        match self {
-            Expected::EveryId => "every-id",
-            Expected::OneOf => "one-of",
-            Expected::AfterFailure => "after-failure",
-            Expected::NotById => "not-by-id",
-        }
-    }
-
-    pub fn is_by_id(self) -> bool {
-        matches!(self, Expected::EveryId | Expected::OneOf)
-    }
-}
-
-impl FromStr for Statement {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Statement, String> {
-        let (place, name) = text.rsplit_once('=').unwrap_or_default();
-        match Expected::ALL.into_iter().find(|expected| expected.name() == name.trim()) {
-            Some(expected) => Ok(Statement { place: place.trim().to_owned(), expected }),
-            None => Err(format!(
-                "write PLACE=WHAT, where WHAT is {}",
-                Expected::ALL.map(Expected::name).join(", ")
-            )),
-        }
-    }
-}
-
-impl Statement {
-    /// A name without its kind stands for a topic and a table alike.
-    fn is_about(&self, place: &str) -> bool {
-        place == self.place || place.split_once(' ').is_some_and(|(_, name)| name == self.place)
-    }
 }
 
 impl<'a> Coverage<'a> {

@@ -14,7 +14,7 @@
 //! | module | question |
 //! |---|---|
 //! | `criteria`, `id` | What has the user promised, and where are the results? |
-//! | `ledger`, `self_test` | What must each place get, and would a loss there be noticed? |
+//! | `statement`, `ledger`, `self_test` | What must each place get, and would a loss there be noticed? |
 //! | `table`, `scenario`, `profile` | Which scenarios exist, and which apply to this application? |
 //! | `record`, `fields`, `run`, `activity`, `history` | What has happened in one run? |
 //! | `settling`, `giving_up` | Is the application done, does it stand still, or has it given a record up? |
@@ -54,6 +54,7 @@ mod scenario;
 mod secrets;
 mod self_test;
 mod settling;
+mod statement;
 mod summary;
 mod table;
 #[cfg(test)]
@@ -75,7 +76,7 @@ pub use id::IdRule;
 pub(crate) use judgement::Judgement;
 pub use judgement::{Finding, Outcome};
 pub(crate) use learning::InputSize;
-pub use ledger::{Expected, Statement, Tally};
+pub use ledger::Tally;
 pub(crate) use oracles::Judge;
 pub(crate) use profile::{AppProfile, Port, TableUse};
 pub(crate) use record::{ChangedRow, Partition, Position, REQUESTS, Record, RecordPool, Side};
@@ -83,6 +84,7 @@ pub(crate) use run::{Reread, Run, Unreached};
 pub use scenario::{Scenario, Selection};
 pub use secrets::{has_secret, masked, secrets_in};
 pub(crate) use settling::{Ending, LateResults, Progress, SettleDetector, SettlesOn};
+pub use statement::{Expected, Statement};
 pub use summary::{ScenarioSummary, Summary, Verdict};
 pub use table::Disturbance;
 pub use violation::ViolationKind;

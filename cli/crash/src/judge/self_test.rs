@@ -5,10 +5,11 @@
 use kraft_output::{Failure, command};
 
 use super::criteria::Promise;
-use super::ledger::{Expected, Place, Tally};
+use super::ledger::{Place, Tally};
 use super::oracles::Judge;
 use super::record::Record;
 use super::run::Run;
+use super::statement::Expected;
 
 impl Judge {
     /// Damages the results of a flawless run, place by place, and fails if that goes unnoticed. The run is whole again afterwards.
