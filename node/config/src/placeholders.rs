@@ -116,7 +116,9 @@ pub(super) fn resolve(
     let placeholders = Placeholders {
         providers: Providers::Declared,
         setting: &|key| written.get(key).map(|given| given.value.clone()),
-        variable: &|name| environment.iter().find(|it| it.0 == name).map(|it| it.1.clone()),
+        variable: &|name| {
+            environment.iter().find(|(own, _)| own == name).map(|(_, value)| value.clone())
+        },
     };
     given.retain(|key, given| match placeholders.replace_noting(&given.value, &mut secrets) {
         Ok(value) => {

@@ -165,8 +165,8 @@ impl CheckArgs {
             });
         }
         // A directory may get new subjects. But they may also be old ones under other names.
-        let new =
-            Vec::from_iter(schemas.iter().filter(|it| it.result.new).map(|it| it.subject.as_str()));
+        let new = schemas.iter().filter(|file| file.result.new);
+        let new = Vec::from_iter(new.map(|file| file.subject.as_str()));
         let old = earlier.last().into_iter().flat_map(|last| last.by_subject.keys());
         let gone = old.filter(|subject| !tree.by_subject.contains_key(*subject));
         gaps.extend(gone.map(|subject| {
