@@ -7,7 +7,7 @@ Needs Java and Maven. Environment: KRAFT (the program, by default target/release
 import json
 import sys
 
-from harness import ApacheKafka, ApacheKafka3, eventually, run_main, write_properties
+from harness import ApacheKafka3, NewestKafka, eventually, run_main, write_properties
 from harness.protocol import Connection
 from round_trip import round_trip
 from shell import Shell, numbers
@@ -177,10 +177,6 @@ def administer(cluster, is_old):
         lag_tells_of_groups_in_trouble(admin)
         acls_hold_for_a_login(admin, ann)
         records_are_found_and_copied(admin, is_old)
-
-
-class NewestKafka(ApacheKafka):
-    version = "4.4.0"
 
 
 def main():

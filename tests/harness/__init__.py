@@ -16,12 +16,12 @@ Environment: KRAFT (the program, by default target/release/kraft), INTEROP_CACHE
 
 from .cluster import Cluster, KraftUp
 from .jvm import compiled, java, kafka_libraries
-from .nodes import CLUSTER_ID, ApacheKafka, ApacheKafka3, Kraft, Nodes, ProductionKafka, free_port, write_properties
+from .nodes import CLUSTER_ID, ApacheKafka, ApacheKafka3, Kraft, NewestKafka, Nodes, ProductionKafka, free_port, write_properties
 from .paths import CACHE, KRAFT, ROOT
 from .processes import enter_venv, eventually, run, run_main, until
 
 __all__ = [
-    "CACHE", "CLUSTER_ID", "KRAFT", "ROOT", "ApacheKafka", "ApacheKafka3", "Cluster", "Kraft", "KraftUp", "Nodes",
-    "ProductionKafka", "compiled", "enter_venv", "eventually", "free_port", "java", "kafka_libraries", "run", "run_main",
-    "until", "write_properties",
+    "CACHE", "CLUSTER_ID", "KRAFT", "ROOT", "ApacheKafka", "ApacheKafka3", "Cluster", "Kraft", "KraftUp", "NewestKafka",
+    "Nodes", "ProductionKafka", "compiled", "enter_venv", "eventually", "free_port", "java", "kafka_libraries", "run",
+    "run_main", "until", "write_properties",
 ]

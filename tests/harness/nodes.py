@@ -193,7 +193,13 @@ class ApacheKafka3(ApacheKafka):
     version = "3.9.2"
 
 
-class ProductionKafka(ApacheKafka):
+class NewestKafka(ApacheKafka):
+    """The latest release, for claims about what Kafka loses and how fast it is."""
+
+    version = "4.4.0"
+
+
+class ProductionKafka(NewestKafka):
     """For benchmarks."""
 
     def jvm(self) -> list[str]:

@@ -11,7 +11,7 @@ import signal
 import time
 from typing import Any
 
-from harness import KRAFT, ApacheKafka, eventually, java, run, run_main
+from harness import KRAFT, NewestKafka, eventually, java, run, run_main
 
 REPLICAS = [1, 2, 3]
 # This node is the controller, and a broker without replicas that shows the metadata.
@@ -19,12 +19,12 @@ BYSTANDER = 4
 SETTINGS = {"broker.heartbeat.interval.ms": 500, "auto.leader.rebalance.enable": "false"}
 
 
-def kraft(kafka: ApacheKafka, *arguments: object, broker: int = BYSTANDER, **options: Any) -> bytes:
+def kraft(kafka: NewestKafka, *arguments: object, broker: int = BYSTANDER, **options: Any) -> bytes:
     return run(KRAFT, *arguments, "--bootstrap-server", kafka.address(broker, "PLAINTEXT"), **options)
 
 
 class Play:
-    def __init__(self, kafka: ApacheKafka, topic: str, acks: str) -> None:
+    def __init__(self, kafka: NewestKafka, topic: str, acks: str) -> None:
         self.kafka, self.topic, self.acks = kafka, topic, acks
         self.cut: set[int] = set()
 
@@ -92,7 +92,7 @@ class Play:
         self.wait_for(**{key: step[key] for key in ("leader", "isr", "fenced", "logs")})
 
 
-def loses_its_record(kafka: ApacheKafka, rules: str, topic: str, acks: str, *configs: str) -> None:
+def loses_its_record(kafka: NewestKafka, rules: str, topic: str, acks: str, *configs: str) -> None:
     kraft(kafka, "kafka-topics", "--create", "--topic", topic, "--replica-assignment", "1:2:3", *(f"--config={pair}" for pair in configs))
     print(f"{topic}:")
     play = Play(kafka, topic, acks)
@@ -111,13 +111,14 @@ def loses_its_record(kafka: ApacheKafka, rules: str, topic: str, acks: str, *con
 
 
 def main() -> None:
-    with ApacheKafka(SETTINGS, controllers=[BYSTANDER], brokers=[*REPLICAS, BYSTANDER]) as kafka:
+    with NewestKafka(SETTINGS, controllers=[BYSTANDER], brokers=[*REPLICAS, BYSTANDER]) as kafka:
         Play(kafka, "none", "all").wait_for(fenced=[])
         loses_its_record(kafka, "kafka", "acks-1", "1", "min.insync.replicas=2")
         loses_its_record(kafka, "kafka", "unclean", "all", "min.insync.replicas=2", "unclean.leader.election.enable=true")
         loses_its_record(kafka, "kafka", "min-isr-1", "all", "min.insync.replicas=1")
         loses_its_record(kafka, "kafka", "min-isr-2", "all", "min.insync.replicas=2")
-        run(*java("org.apache.kafka.tools.FeatureCommand"), *kafka.target, "disable", "--feature", "eligible.leader.replicas.version")
+        run(*java("org.apache.kafka.tools.FeatureCommand", version=kafka.version), *kafka.target,
+            "disable", "--feature", "eligible.leader.replicas.version")
         loses_its_record(kafka, "kafka-without-elr", "last-replica-standing", "all", "min.insync.replicas=2")
 
 

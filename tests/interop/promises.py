@@ -20,7 +20,7 @@ import uuid
 from confluent_kafka import Consumer, KafkaException, TopicCollection, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from harness import ApacheKafka, KraftUp
+from harness import KraftUp, NewestKafka
 from harness.protocol import Connection
 
 HEARTBEAT, COMMIT = ("ConsumerGroupHeartbeat", 1), ("OffsetCommit", 9)
@@ -188,7 +188,7 @@ def main():
     both = {"offsets.topic.num.partitions": 1}
     results = [run(KraftUp("--combined", 1, settings=both))]
     if asks_kafka:
-        results.append(run(ApacheKafka(both | {"group.consumer.assignment.interval.ms": 0, "offsets.topic.replication.factor": 1})))
+        results.append(run(NewestKafka(both | {"group.consumer.assignment.interval.ms": 0, "offsets.topic.replication.factor": 1})))
     judge(SEQUENCES, *results)
 
 

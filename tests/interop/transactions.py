@@ -17,7 +17,7 @@ import time
 
 from confluent_kafka import Producer as Writer
 
-from harness import ApacheKafka, Kraft, until
+from harness import Kraft, NewestKafka, until
 from promises import judge
 from transaction_cluster import BROKERS, END_TXN, LIMIT_S, Producer, play
 
@@ -169,7 +169,7 @@ SLOW = [deleted_key, lost_marker]
 
 def main():
     sequences = [it for it in SEQUENCES + SLOW if {it.__name__, "--all"} & set(sys.argv[1:])] or SEQUENCES
-    kinds = [Kraft, ApacheKafka] if "--ask-kafka" in sys.argv else [Kraft]
+    kinds = [Kraft, NewestKafka] if "--ask-kafka" in sys.argv else [Kraft]
     judge(sequences, *(play(kind, sequences) for kind in kinds))
 
 

@@ -71,8 +71,6 @@ class KraftNodes(Kraft):
 
 
 class KafkaNodes(ProductionKafka):
-    version = "4.4.0"
-
     def __init__(self, brokers: int, *, is_combined: bool = True) -> None:
         controllers, ids = layout(brokers, is_combined)
         # Deleted topics must not stay for a minute. The delay is also the period of a task, so it is not 0.
