@@ -4,9 +4,7 @@ use std::path::PathBuf;
 
 use kraft_admin::registry::Registry;
 use kraft_admin::{block_on, protection};
-use kraft_client::{
-    Client, ClientOptions, ConsumerConfig, End, NewTopic, ResourceKind, Start, is_unknown_topic,
-};
+use kraft_client::{Client, ClientOptions, ConsumerConfig, End, Start, is_unknown_topic};
 use kraft_formats::search::SearchArgs;
 use kraft_local::target::{Action, Target, broker_address};
 use kraft_output::{Context, Failure, Format, OutputArgs, counted, grouped, visible};
@@ -17,16 +15,6 @@ use kraft_transfer::schemas::Schemas;
 use crate::consume::conclude;
 use crate::consume::range::{RangeArgs, Reader};
 use crate::schemas::RegistryArgs;
-
-/// A new topic gets these settings of the original, so that it takes and keeps the same records.
-const INHERITED: [&str; 6] = [
-    "cleanup.policy",
-    "retention.ms",
-    "retention.bytes",
-    "delete.retention.ms",
-    "max.message.bytes",
-    "message.timestamp.after.max.ms",
-];
 
 /// Copy or replay the records of a topic into another, also in another cluster
 ///
@@ -46,7 +34,7 @@ pub struct CopyArgs {
     /// begin only applies to partitions without one. The group also passes the records that a search leaves out
     #[arg(long, short, conflicts_with = "partition")]
     group: Option<String>,
-    /// Create TO if it does not exist, with the partitions, retention and limits of FROM
+    /// Create TO if it does not exist, with the partitions, replicas, retention and limits of FROM
     #[arg(long)]
     create: bool,
     /// Give the copies the present time
@@ -235,14 +223,7 @@ impl CopyArgs {
         client: &'a Client,
     ) -> Result<Place<'a>, Failure> {
         let failed = || format!("cannot create topic '{}'", self.to);
-        let entries =
-            from.client.describe_configs(ResourceKind::Topic, from.topic).await.doing(failed)?;
-        let inherited = entries.into_iter().filter(|entry| INHERITED.contains(&&*entry.name));
-        let topic = NewTopic {
-            partitions: i32::try_from(from.partitions).ok(),
-            configs: inherited.filter_map(|entry| Some((entry.name, entry.value?))).collect(),
-            ..NewTopic::named(&self.to)
-        };
+        let topic = copying::topic_like(from, client, &self.to).await.doing(failed)?;
         client.create_topic(&topic, self.dry_run).await.doing(failed)?;
         Ok(if self.dry_run { from } else { Place { client, topic: &self.to, ..from } })
     }

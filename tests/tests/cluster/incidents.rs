@@ -155,3 +155,17 @@ fn a_copy_that_is_killed_with_its_brokers_misses_nothing_and_keeps_the_order() {
     );
     assert_eq!(last, next, "seed {seed}: each key ends with its latest record");
 }
+
+#[test]
+fn a_new_copy_is_as_durable_as_its_original_and_as_the_defaults() {
+    let kafka =
+        Operator::up("--combined 3 --set default.replication.factor=2 --set min.insync.replicas=1");
+    kafka.run("topics create safe -r 3 --config min.insync.replicas=2");
+    kafka.run("topics create single -r 1");
+    for (original, replicas, min_isr) in [("safe", 3, 2), ("single", 2, 1)] {
+        kafka.run(&format!("copy {original} copy-of-{original} --create"));
+        let described = kafka.run(&format!("kafka-topics --describe --topic copy-of-{original}"));
+        assert!(described.contains(&format!("ReplicationFactor: {replicas}")), "{described}");
+        assert!(described.contains(&format!("min.insync.replicas={min_isr}")), "{described}");
+    }
+}

@@ -1,5 +1,6 @@
 //! The work of `kraft copy`: a sink that writes records to another topic.
 
+mod new_topic;
 mod schemas;
 
 use futures_util::future::LocalBoxFuture;
@@ -13,6 +14,7 @@ use kraft_records::{BatchView, Codec, Record};
 use kraft_schemas::wire::SchemaId;
 use serde::Serialize;
 
+pub use self::new_topic::topic_like;
 pub use self::schemas::Translation;
 use crate::reading::{self, Origin, Selection, Sink, Stop, Subscription, Taken, Underway};
 use crate::writing::{Rules, Writer};
