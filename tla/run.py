@@ -8,8 +8,8 @@
     ... --record                    save the results in results/; for named mutations, only their rows
 
 A cfg file is named after its module, `MODULE-bounds.cfg`, and begins with comments that give the expected result
-(`\\* expect: holds`) and the tier (`\\* tier: quick`, under two minutes, or `full`; counts.py and
-quorum_counts.py run those of tier `counts`). A file mutations*.toml has a
+(`\\* expect: holds`) and the tier (`\\* tier: quick`, under two minutes, or `full`; counts.py
+runs those of tier `counts`). A file mutations*.toml has a
 table for each mutation: the base cfg file, the constants that differ, the only invariants to check if another one
 would fail first, and the property that must be violated, or "survives". The exit code is 1 if any result is
 unexpected.
@@ -152,7 +152,7 @@ def main():
         configs = [named(name) for name in asked.names] or [
             config for config in every if directives(config).get("tier", "quick") in tiers]
         if asked.record and any(directives(config).get("tier") == "counts" for config in configs):
-            parser.error("counts.py and quorum_counts.py record the configurations of the tier counts")
+            parser.error("counts.py records the configurations of the tier counts")
         good = run_configs(configs, asked.record, asked.timeout)
     sys.exit(0 if good else 1)
 

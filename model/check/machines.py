@@ -100,12 +100,12 @@ def build(tree: pathlib.Path, target: pathlib.Path, *options: str, **variables: 
     return target / "debug/examples/explore"
 
 
-def build_scenarios(tree: pathlib.Path, target: pathlib.Path, **variables: str) -> pathlib.Path:
-    """Builds the tests in model/tests/machines from the source in `tree`."""
-    command = ["cargo", "test", "--quiet", "--no-run", "-p", "kraft-model", "--test=machines", "--features=check",
-               "--message-format=json", f"--target-dir={target}"]
+def build_scenarios(tree: pathlib.Path, target: pathlib.Path, *options: str, **variables: str) -> list[pathlib.Path]:
+    """Builds the unit tests of model/src and the tests in model/tests/machines, from the source in `tree`."""
+    command = ["cargo", "test", "--quiet", "--no-run", "-p", "kraft-model", "--lib", "--test=machines", "--features=check",
+               "--message-format=json", f"--target-dir={target}", *options]
     messages = subprocess.check_output(command, cwd=tree, env=cargo_environment(**variables), text=True)
-    return pathlib.Path([found for line in messages.splitlines() if (found := json.loads(line).get("executable"))][-1])
+    return sorted(pathlib.Path(found) for line in messages.splitlines() if (found := json.loads(line).get("executable")))
 
 
 def write_section(title: str, text: str) -> None:

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Judges a random sample of mechanical mutants by the models and by the scenario tests in model/tests/machines.
+"""Judges a random sample of mechanical mutants by the models, and then by the scenario tests of the crate kraft-model.
 
 cargo-mutants lists the mutants. Each part of the machines has its own sample. All samples are compiled into one program,
 in which a variable chooses one of them, so that there is one build and not one for each. Functions that return
@@ -56,10 +56,10 @@ PARTS = {
     "coordinators": Part(["group/*", "transaction/*", "cleaner/*"],
                          ("group", "consumers", "migration", "transactions", "cleaner", "share", "streams"),
                          ("group::", "transaction::"), 200),
-    "metadata": Part(["metadata/*"], ("metadata", "controller", "balancer", "levels", "cluster", "damage"), ("controller::",), 60),
-    "raft": Part(["raft/*"], ("quorum",), ("quorum::",), 60),
-    "replica": Part(["replica/*"], ("replica", "damage", "cluster", "mirror", "transactions"), (), 60),
-    "schemas": Part(["schemas/*"], ("schemas",), (), 60),
+    "metadata": Part(["metadata/*"], ("metadata", "controller", "balancer", "levels", "cluster", "damage"), ("metadata::", "controller::"), 60),
+    "raft": Part(["raft/*"], ("quorum",), ("raft::", "quorum::"), 60),
+    "replica": Part(["replica/*"], ("replica", "damage", "cluster", "mirror", "transactions"), ("replica::",), 60),
+    "schemas": Part(["schemas/*"], ("schemas",), ("schemas::",), 60),
     "share": Part(["share/*"], ("share",), ("share::",), 120),
 }
 
@@ -126,7 +126,7 @@ def mutants(files: list[str]) -> Iterator[Mutant]:
 
 def copy_source() -> None:
     for name in subprocess.check_output(["git", "ls-files", "-co", "--exclude-standard"], cwd=ROOT, text=True).splitlines():
-        if name.endswith((".rs", ".toml", "Cargo.lock", "about.txt")) and (ROOT / name).exists():
+        if name.endswith((".rs", ".toml", "Cargo.lock", ".txt", "docs/configuration.md")) and (ROOT / name).exists():
             (TREE / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy2(ROOT / name, TREE / name)
     with (TREE / SOURCE / "lib.rs").open("a") as library:
@@ -189,11 +189,9 @@ def judged(program: pathlib.Path, mutant: Mutant, normal: Verdict) -> str | None
     return "panic: " + " ".join(errors.split())[:160]
 
 
-def failed_scenario(tests: pathlib.Path, modules: tuple[str, ...], mutant: Mutant | None) -> str | None:
-    if not modules:
-        return None
+def failed_test(tests: pathlib.Path, modules: tuple[str, ...], mutant: Mutant | None) -> str | None:
     variables = os.environ | {"RUST_BACKTRACE": "0"} | ({"MUTANT": str(mutant.id)} if mutant else {})
-    with subprocess.Popen([tests, "--test-threads=1", *modules], env=variables, stdout=subprocess.PIPE,
+    with subprocess.Popen([tests, "--test-threads=1", *modules], cwd=TREE / "model", env=variables, stdout=subprocess.PIPE,
                           stderr=subprocess.DEVNULL, text=True) as process:
         resource.prlimit(process.pid, resource.RLIMIT_CPU, (SCENARIO_SECONDS, SCENARIO_SECONDS + 1))
         resource.prlimit(process.pid, resource.RLIMIT_AS, (6 << 30, 6 << 30))
@@ -205,7 +203,11 @@ def failed_scenario(tests: pathlib.Path, modules: tuple[str, ...], mutant: Mutan
     return f"scenario: {failed[1]}" if failed else None
 
 
-def finder(program: pathlib.Path, tests: pathlib.Path, part: Part, mutant: Mutant, runs: list[Run]) -> str | None:
+def failed_scenario(programs: list[pathlib.Path], modules: tuple[str, ...], mutant: Mutant | None) -> str | None:
+    return next(filter(None, (failed_test(tests, modules, mutant) for tests in programs)), None)
+
+
+def finder(program: pathlib.Path, tests: list[pathlib.Path], part: Part, mutant: Mutant, runs: list[Run]) -> str | None:
     for run in runs:
         if mutant.id in run.mutants and (said := judged(program, mutant, run.verdict)):
             sys.stderr.write(f"{mutant.name}\n    {run.verdict.model}: {said}\n")

@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
-"""Lists the branches of the machines that no state of the models reaches: the quick ones, and the smaller ones of the full tier.
+"""Lists the branches of the machines that neither a state of the models nor a scenario test reaches.
+
+The models are the quick ones, and the smaller ones of the full tier. The tests are those of the crate kraft-model.
 
 A branch is each outcome of a condition (`if`, `while`, `let else`, a guard, an operand of `&&` and `||`), each arm of a
 `match`, and each early return by `?`. A question for a named bug (`injects`) is none.
 
-It also lists the public functions of all model/src that no model calls: each `pub fn`, and each method of the crate's own traits.
+It also lists the public functions of all model/src that neither calls: each `pub fn`, and each method of the crate's own traits.
 
-A branch or function that no model should reach is listed in a file of model/check/results/unreached, as it is printed here after its line, below a
+A branch or function that neither should reach is listed in a file of model/check/results/unreached, as it is printed here after its line, below a
 comment with the reason. `trace/*.rs *: is never called` lists all functions of these files. The exit code is 1 if something is
 neither reached nor listed, or if a model does not hold. With all models it is also 1 if something listed is reached or gone, or
 if less than 95% of the branches are reached.
@@ -144,16 +146,19 @@ def llvm(tool: str) -> str:
     return str(path)
 
 
-def instrumented() -> pathlib.Path:
-    """Counters are slow, so only kraft-model gets them. kraft-check needs the option for the generic code that it compiles.
+def instrumented() -> list[pathlib.Path]:
+    """Builds the program that explores models, and then those of the tests.
 
+    Counters are slow, so only kraft-model gets them. kraft-check needs the option for the generic code that it compiles.
     The compiler counts branches only with unstable options.
     """
     counted = ["-Cinstrument-coverage", "-Zcoverage-options=branch"]
     flags = {"kraft-model": counted,
              "kraft-check": [*counted, "-Zcrate-attr=feature(coverage_attribute)", "-Zcrate-attr=coverage(off)"]}
     options = [f"--config=profile.dev.package.{name}.rustflags={json.dumps(its)}" for name, its in flags.items()]
-    return machines.build(ROOT, TARGET, "-Zprofile-rustflags", *options, RUSTC_BOOTSTRAP="1")
+    options.append("-Zprofile-rustflags")
+    return [machines.build(ROOT, TARGET, *options, RUSTC_BOOTSTRAP="1"),
+            *machines.build_scenarios(ROOT, TARGET, *options, RUSTC_BOOTSTRAP="1")]
 
 
 def smaller_full_models() -> list[str]:
@@ -184,11 +189,19 @@ def explore(program: pathlib.Path, patterns: list[str], profiles: pathlib.Path, 
         return all(list(pool.map(holds, listed.stdout.split())))
 
 
-def measured(program: pathlib.Path, profiles: pathlib.Path, files: list[str]) -> list[Counts]:
-    merged = profiles / "all.profdata"
-    subprocess.run([llvm("llvm-profdata"), "merge", "-sparse", *profiles.glob("*.profraw"), "-o", merged], check=True)
+def run_tests(program: pathlib.Path) -> pathlib.Path:
+    """Returns their profile."""
+    profile = TARGET / f"{program.name}.profraw"
+    subprocess.run([program, "--quiet"], cwd=ROOT / "model", env=os.environ | {"LLVM_PROFILE_FILE": str(profile)},
+                   stdout=sys.stderr, check=True)
+    return profile
+
+
+def measured(programs: list[pathlib.Path], profiles: list[pathlib.Path], files: list[str]) -> list[Counts]:
+    merged = TARGET / "all.profdata"
+    subprocess.run([llvm("llvm-profdata"), "merge", "-sparse", *profiles, "-o", merged], check=True)
     counts = {f"{SOURCE}/{name}": Counts(name) for name in files}
-    command = [llvm("llvm-cov"), "export", "--skip-expansions", f"--instr-profile={merged}", str(program)]
+    command = [llvm("llvm-cov"), "export", "--skip-expansions", f"--instr-profile={merged}", *(f"--object={it}" for it in programs)]
     exported = subprocess.check_output([*command, "--sources", *(str(ROOT / path) for path in counts)])
     for function in json.loads(exported)["data"][0]["functions"]:
         if of_file := counts.get(os.path.relpath(ROOT / function["filenames"][0], ROOT)):
@@ -201,21 +214,22 @@ def entry_of(function: Branch, listed: dict[str, str]) -> str | None:
     return next((entry for entry in listed if entry.endswith(UNCALLED) and fnmatch.fnmatchcase(function.name, entry)), None)
 
 
-def table(branches: list[Branch], listed: dict[str, str]) -> str:
-    rows = ["| machine | branches | reached | % | not reached, with a reason |", "| --- | --- | --- | --- | --- |"]
+def table(branches: list[Branch], by_models: set[str], listed: dict[str, str]) -> str:
+    rows = ["| machine | branches | reached by models | % | by models or tests | % | not reached, with a reason |", "|" + " --- |" * 7]
     parts = {machine: [it for it in branches if it.file.startswith(machine + "/")] for machine in machines.MACHINES}
     for name, part in {**parts, "all": branches}.items():
         if part:
-            reached = sum(it.is_reached for it in part)
+            counts = [sum(it.name in by_models for it in part), sum(it.is_reached for it in part)]
+            reached = " | ".join(f"{count:,} | {100 * count / len(part):.1f}" for count in counts)
             explained = sum(not it.is_reached and it.name in listed for it in part)
-            rows.append(f"| {name} | {len(part):,} | {reached:,} | {100 * reached / len(part):.1f} | {explained} |")
+            rows.append(f"| {name} | {len(part):,} | {reached} | {explained} |")
     return "\n".join(rows)
 
 
 def summary(functions: list[Branch], listed: dict[str, str]) -> str:
     called = sum(function.is_reached for function in functions)
     explained = sum(not function.is_reached and entry_of(function, listed) is not None for function in functions)
-    return (f"Models call {called:,} of the {len(functions):,} public functions in `model/src`, and {explained:,} others "
+    return (f"Models or tests call {called:,} of the {len(functions):,} public functions in `model/src`, and {explained:,} others "
             "are listed with a reason.")
 
 
@@ -244,7 +258,7 @@ def main() -> None:
     listed = machines.reasons(LISTS)
     llvm("llvm-cov")
 
-    commit, program = machines.commit(), instrumented()
+    commit, (program, *tests) = machines.commit(), instrumented()
     profiles = TARGET / "profiles"
     profiles.mkdir(exist_ok=True)
     for profile in profiles.glob("*.profraw"):
@@ -252,7 +266,9 @@ def main() -> None:
             profile.unlink()
     models = ["*", *smaller_full_models()] if asked.models == ["*"] else asked.models
     faults = [] if explore(program, models, profiles, asked.jobs) else ["a model does not hold"]
-    counts = measured(program, profiles, machines.all_files(asked.files))
+    of_models = list(profiles.glob("*.profraw"))
+    by_models = {it.name for of_file in measured([program], of_models, files) for it in of_file.branches() if it.is_reached}
+    counts = measured([program, *tests], [*of_models, *map(run_tests, tests)], machines.all_files(asked.files))
     branches = [branch for of_file in counts if of_file.name in files for branch in of_file.branches()]
     functions = [function for of_file in counts for function in of_file.functions()]
 
@@ -260,10 +276,10 @@ def main() -> None:
     missing += [function for function in functions if not function.is_reached and not entry_of(function, listed)]
     for branch in missing:
         print(f"{branch.line:4} {branch.name}")
-    results = f"{table(branches, listed)}\n\n{summary(functions, listed)}"
+    results = f"{table(branches, by_models, listed)}\n\n{summary(functions, listed)}"
     print(results)
     if missing:
-        faults.append(f"{len(missing)} branches or functions are not reached: extend a model, or list them in {LISTS.relative_to(ROOT)}")
+        faults.append(f"{len(missing)} branches or functions are not reached: extend a model or a test, or list them in {LISTS.relative_to(ROOT)}")
     if is_all:
         faults += sorted(faults_of_all(branches, functions, listed))
     if asked.record:

@@ -334,8 +334,6 @@ bugs! {
     NoCoordinatorEpoch = "no-coordinator-epoch",
     /// T24: a marker also fences a producer that has written nothing here.
     MarkerNeedsState = "marker-needs-state",
-    /// T25: the first batch of a forgotten producer is appended only when it has arrived twice.
-    FirstBatchAtOnce = "first-batch-at-once",
     /// T26: an answer of the coordinator counts only until the next marker.
     LateAnswerJoins = "late-answer-joins",
     /// T27: consumers read a transaction when its marker is committed.
@@ -536,12 +534,6 @@ bugs! {
     StaleVerdict = "stale-verdict",
     /// R5: a version stays while a live one refers to it.
     DeleteReferenced = "delete-referenced",
-    /// R5: a softly deleted version with referrers stays when its schema is registered again.
-    RegisterDropsReferenced = "register-drops-referenced",
-    /// R5: a softly deleted version with referrers stays when an import begins.
-    ImportDropsReferenced = "import-drops-referenced",
-    /// R5: a live version also needs what its softly deleted references refer to.
-    OnlyDirectReferences = "only-direct-references",
     /// R6: a new leader answers when the records of earlier leaders are committed.
     ReadBeforeCatchingUp = "read-before-catching-up",
     /// R6: a leader answers when other replicas confirm its epoch.

@@ -64,7 +64,7 @@ pub const GUARANTEES: &[Guarantee] = &[
     },
     Guarantee {
         statement: "An idempotent producer's records are stored once and in order.",
-        basis: Basis::Bounded("3 brokers and 2 records, or 1 broker and 7 batches"),
+        basis: Basis::Bounded("3 brokers, 2 records, 3 leader epochs"),
         assumptions: "the producer repeats a batch before producer.id.expiration.ms have passed",
         function: "check_sequence",
         file: "replica/producer_checks.rs",
@@ -72,7 +72,7 @@ pub const GUARANTEES: &[Guarantee] = &[
     },
     Guarantee {
         statement: "A transaction has one outcome, and read_committed consumers see only committed ones.",
-        basis: Basis::Bounded("2 producers, 3 transactions, 2 failovers"),
+        basis: Basis::Bounded("2 producers of one transactional id, 3 transactions, 2 failovers"),
         assumptions: "in transaction version 1, no request arrives during the producer's next transaction",
         function: "decide",
         file: "transaction/end.rs",

@@ -104,13 +104,8 @@ impl CompactedLog {
         }
     }
 
-    /// What the next coordinator reads, or why it cannot.
-    pub(crate) fn load(&self, end: Offset) -> Result<GroupState, String> {
-        Ok(replayed(&self.read(true)?, end))
-    }
-
-    /// As [`CompactedLog::load`]. G15: the other shapes that the cleaner can leave must give the
-    /// same state.
+    /// What the next coordinator reads, or why it cannot. G15: the other shapes that the cleaner
+    /// can leave must give the same state.
     pub(crate) fn load_each_shape(&self, end: Offset) -> Result<GroupState, String> {
         let (values, tombstones) = (self.read(true)?, self.read(false)?);
         let state = replayed(&values, end);

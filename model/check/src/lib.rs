@@ -45,7 +45,6 @@ mod observed;
 mod outcome;
 mod progress;
 pub mod quorum;
-pub mod quorum_abstract;
 mod refinement;
 mod renumber;
 mod replay;

@@ -36,9 +36,27 @@ const ENUMS: [&str; 25] = [
     "group::share::request::ShareRequest",
 ];
 
-/// Variants that no model has, with the reason or with their scenario tests in `model/tests/machines`.
-const ABSENT: [(&str, &str); 8] = [
+/// Variants that no model has, with the reason or with their scenario tests in `kraft-model`.
+const ABSENT: [(&str, &str); 26] = [
     ("replica::event::Effect::Violation", "only the shell creates it"),
+    ("replica::event::Event::Announced", "replica::tests::first_batches"),
+    ("group::request::Request::FetchOffsets", "group::offsets"),
+    ("group::request::Request::DeleteOffsets", "group::offsets"),
+    ("group::request::Request::DeleteGroup", "group::offsets"),
+    ("group::request::Request::DescribeGroup", "group::life"),
+    ("group::request::Request::ListGroups", "group::scripts"),
+    ("group::request::Request::DescribeConsumerGroup", "group::scripts"),
+    ("group::request::Request::ResolvePattern", "group::scripts"),
+    ("group::request::Request::Exists", "group::scripts"),
+    ("group::event::Notice::Clock", "group::scripts"),
+    ("group::event::Notice::TopicsDeleted", "group::scripts"),
+    ("group::event::Notice::UnconfirmedClock", "group::scripts"),
+    ("group::event::TimerKey::Expiry", "group::scripts"),
+    ("group::event::TimerKey::Revocation", "group::scripts"),
+    ("group::event::Report::TooManyTopics", "group::consumers::topics"),
+    ("group::share::request::ShareRequest::Describe", "group::scripts"),
+    ("group::share::request::ShareRequest::Offsets", "group::scripts"),
+    ("group::share::request::ShareRequest::Forget", "group::scripts"),
     ("coordinator::service::Event::Appended", "transaction::failover"),
     ("transaction::request::Request::Describe", "transaction::life"),
     ("transaction::request::Request::WillEnd", "transaction::hanging"),
@@ -49,7 +67,7 @@ const ABSENT: [(&str, &str); 8] = [
 ];
 
 /// Small models that together have all other variants.
-const MODELS: [&str; 37] = [
+const MODELS: [&str; 33] = [
     "mirror",
     "balancer-disks",
     "quorum-described",
@@ -72,17 +90,13 @@ const MODELS: [&str; 37] = [
     "metadata-topics",
     "group-failover",
     "group-static",
-    "consumers-limits",
-    "consumers-matches",
-    "consumers-timers",
-    "migration-disabled",
+    "consumers-commits",
+    "migration",
     "transactions-by-hand",
-    "transactions-forgotten-wrap",
     "transactions-failover",
     "transactions-owners",
     "transactions-new-partition",
     "transactions-offsets",
-    "share-group",
     "share-compaction",
     "share-sessions",
     "share-unclean",
@@ -100,13 +114,12 @@ const OF_SEVERAL_REPLICAS: [&str; 6] = [
 ];
 
 /// What these lack, and where it is checked.
-const OF_OTHER_MODELS: [(&str, &str); 10] = [
+const OF_OTHER_MODELS: [(&str, &str); 9] = [
     ("Event::RequestExpired", "replica-timeouts"),
     ("Event::FetchFailed", "replica-timeouts"),
     ("Event::FollowerSilent", "replica-shrinks"),
     ("Event::Flushed", "replica-flush"),
     ("Event::ReplicaRemoved", "replica-timeouts"),
-    ("Event::Announced", "replica-alone"),
     ("Event::Mirrors", "mirror"),
     ("Effect::Reject", "replica-alone-follower, with Kafka's rules"),
     ("Timer::Lag", "replica-lag"),

@@ -39,8 +39,8 @@ impl<R: Rules> Replica<R> {
                 visit(EpochMut::Leader(&mut position.last_epoch.0));
             }
             Role::Leader(leader) => {
-                if let Some(unproven) = &mut leader.unproven {
-                    visit(EpochMut::Leader(&mut unproven.last.epoch));
+                if let Some(unconfirmed) = &mut leader.unconfirmed {
+                    visit(EpochMut::Leader(&mut unconfirmed.last.epoch));
                 }
                 if let Proposal::Sent(proposed)
                 | Proposal::Unanswered(proposed)

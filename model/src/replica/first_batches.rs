@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use crate::limits::MAX_PRODUCERS;
-use crate::{Bug, ProducerEpoch, ProducerId, Rules};
+use crate::{ProducerEpoch, ProducerId};
 
 use super::ProducerBatch;
 
@@ -44,10 +44,10 @@ impl FirstBatches {
     }
 
     /// Whether the client has no earlier batch that waits for its acknowledgement.
-    pub(super) fn is_next(&self, rules: impl Rules, batch: &ProducerBatch) -> bool {
+    pub(super) fn is_next(&self, batch: &ProducerBatch) -> bool {
         self.0.get(&batch.id).is_some_and(|lowest| {
             (lowest.epoch, lowest.sequence) == (batch.epoch, batch.first_sequence)
-                && (lowest.is_repeated || rules.injects(Bug::FirstBatchAtOnce))
+                && lowest.is_repeated
         })
     }
 

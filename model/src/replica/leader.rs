@@ -80,8 +80,7 @@ impl<R: Rules> Replica<R> {
             return Ok(Written { appended, end: original.end });
         }
         if let (Role::Leader(leader), Some(batch)) = (&mut self.role, producer) {
-            if checked == Ok(Some(SequenceCheck::Unknown))
-                && !leader.first_batches.is_next(self.rules, &batch)
+            if checked == Ok(Some(SequenceCheck::Unknown)) && !leader.first_batches.is_next(&batch)
             {
                 // T25: all clients send a batch again after this error.
                 return Err(ErrorCode::NotEnoughReplicas);

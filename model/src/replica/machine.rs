@@ -207,7 +207,7 @@ impl<R: Rules> Replica<R> {
     /// Leads a new epoch (L5). If this broker led the last epoch too, its requests continue to
     /// wait, because their records are still in its log.
     fn lead<L: DataLog>(&mut self, log: &mut L, fx: &mut Effects) {
-        let unproven = self.unconfirmed_log(log);
+        let unconfirmed = self.unconfirmed_log(log);
         let waiting = match std::mem::replace(&mut self.role, Role::Idle) {
             Role::Leader(before) => {
                 before.cancel_timers(&self.followers, fx);
@@ -222,7 +222,7 @@ impl<R: Rules> Replica<R> {
         if !self.rules.injects(Bug::KeepFollowerState) {
             self.followers.clear();
         }
-        self.role = Role::Leader(Leader { unproven, ..Leader::new(log.end(), waiting) });
+        self.role = Role::Leader(Leader { unconfirmed, ..Leader::new(log.end(), waiting) });
         self.fit_high_watermark(log);
         self.fit_followers();
         fx.push(Effect::Became { leader: true, epoch: self.view.partition.leader_epoch });

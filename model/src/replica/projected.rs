@@ -50,7 +50,7 @@ impl<R: Rules> Replica<R> {
             brokers: self.view.brokers.to_vec(),
             proposal,
             waiting: leader.waiting.commit.ends().collect(),
-            unproven: leader.unproven.map(|it| (it.last, it.was_eligible)),
+            unproven: leader.unconfirmed.map(|it| (it.last, it.was_eligible)),
         })
     }
 

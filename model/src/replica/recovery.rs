@@ -78,7 +78,7 @@ impl<R: Rules> Replica<R> {
         fetch: &Fetch,
     ) -> Option<FetchOutcome<Offset>> {
         let Role::Leader(leader) = &self.role else { return None };
-        let UnconfirmedLog { last, was_eligible } = leader.unproven?;
+        let UnconfirmedLog { last, was_eligible } = leader.unconfirmed?;
         let has_committed_own_records = self.high_watermark > last.end;
         let is_in_isr = self.committed_isr().contains(&fetch.follower);
         if has_committed_own_records || is_in_isr || !self.is_longer(&fetch.position, last) {

@@ -22,7 +22,7 @@ pub(super) struct Leader {
     /// The log's end when the epoch began. All records below are from earlier epochs.
     pub epoch_start: Offset,
     /// D3: the log at that time, if nothing shows that it is complete. Retention may delete its records.
-    pub unproven: Option<UnconfirmedLog>,
+    pub unconfirmed: Option<UnconfirmedLog>,
     pub proposal: Proposal,
     pub waiting: Acknowledgements,
     pub first_batches: FirstBatches,
@@ -55,7 +55,7 @@ impl Leader {
     pub(super) fn new(epoch_start: Offset, waiting: Acknowledgements) -> Leader {
         Leader {
             epoch_start,
-            unproven: None,
+            unconfirmed: None,
             proposal: Proposal::None,
             waiting,
             first_batches: FirstBatches::default(),

@@ -64,7 +64,7 @@ impl Registry {
         // R5. An import brings softly deleted versions, and those that they refer to.
         let is_there = |it: &Place| self.version(it).is_some_and(|it| is_import || !it.is_deleted);
         let direct = schema.references.iter().map(|reference| reference.place(subject));
-        let mut referenced = direct.chain(self.needed(subject, schema, rules));
+        let mut referenced = direct.chain(self.needed(subject, schema));
         if let Some(missing) = referenced.find(|it| !is_there(it)) {
             return Err(Refusal::Dangling(missing));
         }
@@ -74,9 +74,7 @@ impl Registry {
         // (R5).
         let earlier = self.versions(subject).filter(|it| it.1.is_deleted && it.1.id == id);
         let earlier = earlier.filter(|it| it.0 < version).map(|it| (subject.clone(), it.0));
-        let earlier = earlier.filter(|place| {
-            self.dependants(place, rules).is_empty() || rules.injects(Bug::RegisterDropsReferenced)
-        });
+        let earlier = earlier.filter(|place| self.dependants(place).is_empty());
         let stored = Version { id, schema: schema.clone(), is_deleted: false };
         let records = [Record::new(Key::Version(place), Value::Version(stored))].into_iter();
         let tombstones = earlier.flat_map(|it| self.tombstones(Key::Version(it), rules));
@@ -170,7 +168,7 @@ impl Registry {
         }
         // R5. A softly deleted version can still be read, so only its direct referrers object.
         let mut referrers = versions.iter().flat_map(|(place, _)| match is_permanent {
-            true => self.dependants(place, rules),
+            true => self.dependants(place),
             false => self.referrers(place).cloned().collect(),
         });
         match referrers.find(|referrer| versions.iter().all(|(place, _)| place != referrer)) {
@@ -216,10 +214,8 @@ impl Registry {
             }
             // They would keep ids and numbers that the import needs. R5: those stay that other
             // scopes need.
-            let unused = versions.into_iter().map(|(place, _)| place).filter(|place| {
-                self.dependants(place, rules).is_empty()
-                    || rules.injects(Bug::ImportDropsReferenced)
-            });
+            let places = versions.into_iter().map(|(place, _)| place);
+            let unused = places.filter(|place| self.dependants(place).is_empty());
             records = self.drop_versions(unused, rules);
         }
         match mode {

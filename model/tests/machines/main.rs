@@ -11,5 +11,7 @@ mod proofs;
 mod purge_points;
 mod quorum;
 mod round_trip;
+mod schemas;
+mod script;
 mod share;
 mod transaction;

@@ -1,6 +1,5 @@
 //! The configurations that must hold, and the mutations that they must notice.
 
-use crate::consumers::changes::of_consumers;
 use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 
 use super::actions::Action;
@@ -122,7 +121,7 @@ pub(super) const WIDE: ConsumerModel = ConsumerModel {
 
 /// The configurations that must hold, the quick ones first.
 pub fn configurations() -> Vec<Configuration> {
-    let own = vec![
+    vec![
         configuration!(MEMBERS, Tier::Quick),
         configuration!(LATE_HEARTBEATS, Tier::Quick),
         configuration!(CALLBACKS, Tier::Quick),
@@ -130,8 +129,7 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(FAILOVER, Tier::Quick),
         configuration!(COMMITS, Tier::Quick),
         configuration!(WIDE, Tier::Quick),
-    ];
-    [own, of_consumers()].concat()
+    ]
 }
 
 /// Every guard of the consumer protocol, with the configuration that shows whether it is needed.

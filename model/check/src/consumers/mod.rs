@@ -7,10 +7,9 @@
 //! * *Heartbeats arrive at once*: until then a client does nothing else. The exception is a
 //!   heartbeat that arrives after a later one, and there is a budget for those. A response may take
 //!   any time.
-//! * *Members, topics and timers* change in the models of the folder `changes`.
+//! * *Members, topics and timers* change only in the scenario tests of `model/tests/machines/group`.
 
 mod actions;
-pub(crate) mod changes;
 mod client;
 mod config;
 mod describe;

@@ -1,6 +1,5 @@
 //! The configurations of the model, and the known bugs that they must find.
 
-use crate::consumers::changes::of_migration;
 use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 
 use super::state::Budget;
@@ -34,8 +33,7 @@ pub(super) const COOPERATIVE: MigrationModel =
 
 /// The configurations that must hold.
 pub(crate) fn configurations() -> Vec<Configuration> {
-    let own = vec![configuration!(EAGER, Tier::Quick), configuration!(COOPERATIVE, Tier::Quick)];
-    [own, of_migration()].concat()
+    vec![configuration!(EAGER, Tier::Quick), configuration!(COOPERATIVE, Tier::Quick)]
 }
 
 /// Known bugs, each with a configuration that must find it.

@@ -1,7 +1,5 @@
 //! The configurations of the model, and the known bugs that they must find.
 
-use super::ledger;
-use super::standing::STANDING;
 use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 
 /// One configuration of the model.
@@ -33,18 +31,12 @@ pub(super) const COMPACTION: SchemasModel =
 
 /// The configurations that must hold.
 pub fn configurations() -> Vec<Configuration> {
-    let mut all = vec![
-        configuration!(RACES, Tier::Quick),
-        configuration!(COMPACTION, Tier::Quick),
-        configuration!(STANDING, Tier::Quick),
-    ];
-    all.extend(ledger::configurations());
-    all
+    vec![configuration!(RACES, Tier::Quick), configuration!(COMPACTION, Tier::Quick)]
 }
 
 /// Known bugs, each with a configuration that must find it.
 pub fn mutations() -> Vec<Mutation> {
-    let mut all = vec![
+    vec![
         mutation!(ReplyBeforeCommit, RACES),
         mutation!(NextIdFromLiveSchemas, RACES),
         mutation!(AppendBehindForeign, RACES),
@@ -56,7 +48,5 @@ pub fn mutations() -> Vec<Mutation> {
         mutation!(ReadFromDeposed, RACES),
         mutation!(ReadFromLoneLeader, RACES),
         mutation!(TombstoneOfOwnKey, COMPACTION),
-    ];
-    all.extend(ledger::mutations());
-    all
+    ]
 }

@@ -4,13 +4,12 @@
 //! A client's change takes the steps of the node: a verdict on what it has read, the decision, the append, the commit.
 //! It is repeated if the leader changes. The log is one list; the model `replica` has its replication.
 //!
-//! The models in `ledger` have all kinds of requests and queries, and `standing` has the reads in partitions of each size.
+//! The script `model/tests/machines/schemas/registry.txt` has the other kinds of requests: imports, modes, settings and contexts.
 
 mod actions;
 mod config;
 mod describe;
 mod invariants;
-mod ledger;
 #[cfg(test)]
 mod negative_controls;
 mod standing;

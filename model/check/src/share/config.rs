@@ -5,7 +5,6 @@ use kraft_model::share::Content::{Marker, Records, Transactional};
 use kraft_model::share::Verdict::{Accept, Reject, Release, Renew};
 use kraft_model::share::{Content, Reset, Settings, Verdict};
 
-use super::group::MEMBERS;
 use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -198,7 +197,6 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(LATEST, Tier::Quick),
         configuration!(NEW, Tier::Quick),
         configuration!(UNCLEAN, Tier::Quick),
-        configuration!(MEMBERS, Tier::Quick),
     ]
 }
 

@@ -1,13 +1,12 @@
 //! The `share` models: members take the records of one partition, whose leaders store their progress at a coordinator.
 //!
 //! They run the share partition, the table of share sessions and the group coordinator. The log is a list of batches. The
-//! invariants look only at what members get, and at what they are told. `group` has the model of the members' heartbeats.
+//! invariants look only at what members get, and at what they are told.
 
 mod actions;
 mod config;
 mod describe;
 mod ghost;
-pub mod group;
 mod invariants;
 mod leader;
 mod log;

@@ -4,7 +4,7 @@ use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
 use kraft_model::transaction::TransactionVersion;
 
 use super::bounds::Budget;
-use super::{batches, forgotten, mirror, pair};
+use super::mirror;
 
 /// A condition that some state must meet; see `invariants.rs`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -222,12 +222,6 @@ pub(super) const LONG: TransactionModel = TransactionModel {
 
 /// The configurations that must hold, the quick ones first.
 pub fn configurations() -> Vec<Configuration> {
-    let small = [
-        forgotten::configurations(),
-        mirror::configurations(),
-        batches::configurations(),
-        pair::configurations(),
-    ];
     let races = [
         configuration!(CALM, Tier::Quick),
         configuration!(FAILOVER, Tier::Quick),
@@ -247,7 +241,7 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(LONG, Tier::Full),
         configuration!(WIDE, Tier::Full),
     ];
-    small.into_iter().flatten().chain(races).collect()
+    mirror::configurations().into_iter().chain(races).collect()
 }
 
 /// Known bugs of transactions, each with a configuration that must find it.
@@ -282,5 +276,5 @@ pub fn mutations() -> Vec<Mutation> {
         mutation!(DeposedAbandons, DEPOSED),
         mutation!(GuessLostCommit, BY_HAND),
     ];
-    races.into_iter().chain(forgotten::mutations()).chain(mirror::mutations()).collect()
+    races.into_iter().chain(mirror::mutations()).collect()
 }

@@ -6,14 +6,13 @@ use crate::Checked;
 use crate::frame::rule_of;
 use kraft_model::group::Record;
 use kraft_model::replica::small_log::{SmallKind, SmallRecord};
-use kraft_model::transaction::TransactionVersion;
+use kraft_model::transaction::{self, Outcome, TransactionVersion};
 
 use super::actions::{Action, Asked};
 use super::bounds::ID;
 use super::config::TransactionModel;
 use super::invariants::INVARIANTS;
 use super::partition::{Leader, Partition};
-use super::parts::words;
 use super::state::{Client, Phase, State};
 
 impl Checked for TransactionModel {
@@ -115,14 +114,14 @@ fn sentence(state: &State, action: Action) -> String {
             format!("partition {partition} appends the first record of a transaction")
         }
         Action::End { client, outcome, .. } => {
-            format!("{} sends EndTxn: {}", name(client), words::outcome(outcome))
+            format!("{} sends EndTxn: {}", name(client), outcome_in_words(outcome))
         }
         Action::Repeat { transaction } => {
             format!("the EndTxn request of transaction {transaction} arrives again")
         }
         Action::Mark { marker, partition, stays } => {
             let marker = state.markers[usize::from(marker)];
-            let (outcome, epoch) = (words::outcome(marker.outcome), marker.epoch);
+            let (outcome, epoch) = (outcome_in_words(marker.outcome), marker.epoch);
             let again = if stays { ", and will arrive again" } else { "" };
             format!("a marker arrives at partition {partition}{again}: {outcome}, epoch {epoch}")
         }
@@ -147,7 +146,7 @@ fn sentence(state: &State, action: Action) -> String {
 
 fn coordinator(state: &State) -> String {
     let Some(transaction) = state.machine.latest().get(ID) else { return "nothing".to_owned() };
-    let phase = words::phase(transaction.phase);
+    let phase = phase_in_words(transaction.phase);
     let partitions: Vec<i32> = transaction.partitions.iter().map(|(_, at)| *at).collect();
     format!("{phase}, epoch {}, partitions {partitions:?}", transaction.producer.epoch)
 }
@@ -192,5 +191,21 @@ fn client(client: &Client) -> String {
         Phase::Writes(transaction) => format!("writes transaction {transaction}"),
         Phase::Ends(transaction) => format!("waits for the end of transaction {transaction}"),
         Phase::Fenced => "fenced".to_owned(),
+    }
+}
+
+fn outcome_in_words(outcome: Outcome) -> &'static str {
+    match outcome {
+        Outcome::Commit => "commit",
+        Outcome::Abort => "abort",
+    }
+}
+
+fn phase_in_words(phase: transaction::Phase) -> String {
+    match phase {
+        transaction::Phase::Empty => "empty".to_owned(),
+        transaction::Phase::Ongoing => "ongoing".to_owned(),
+        transaction::Phase::Prepare(outcome) => format!("{} decided", outcome_in_words(outcome)),
+        transaction::Phase::Complete(outcome) => format!("{} complete", outcome_in_words(outcome)),
     }
 }

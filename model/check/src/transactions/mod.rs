@@ -20,32 +20,21 @@
 //! * *Delayed responses*: a client that acts later does the same.
 //! * *Lost requests*: a request that never arrives is one whose sender does nothing.
 //!
-//! The smaller models of this family have fewer races, and judge more in each state:
-//!
-//! | module | subject |
-//! |---|---|
-//! | `pair` | what consumers and groups get when two producers write beside each other |
-//! | `batches` | which batches and markers a leader accepts, and which producers it forgets |
-//! | `forgotten` | how a producer of version 1 continues after that (T25) |
-//! | `mirror` | the copy of another cluster's log with its transactions (M1 to M12) |
+//! The models in `mirror` copy another cluster's log with its transactions (M1 to M12).
 
 mod actions;
 mod answer;
 mod apply;
-mod batches;
 mod bounds;
 mod config;
 mod describe;
-mod forgotten;
 mod image;
 mod invariants;
 mod mirror;
 #[cfg(test)]
 mod negative_controls;
 mod offsets;
-mod pair;
 mod partition;
-mod parts;
 mod records;
 #[cfg(test)]
 mod settles;

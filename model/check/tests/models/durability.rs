@@ -116,7 +116,7 @@ fn row(settings: &Settings, rest: &str) -> String {
         let story = stories(&settings).data_loss.story.expect("enough faults lose any record");
         assert!(!story.has_race, "{settings:?}");
         let may_lose = story.severity.destructive.checked_sub(1);
-        let may_lose = may_lose.map_or("not even 0".to_owned(), |brokers| brokers.to_string());
+        let may_lose = may_lose.map_or("unsafe".to_owned(), |brokers| brokers.to_string());
         format!("**{may_lose}**: {}", story.severity)
     });
     let (replicas, min_isr) = (settings.replicas.len(), settings.min_isr);

@@ -6,7 +6,6 @@ mod counterexamples;
 mod documented;
 mod durability;
 mod first_steps;
-mod quorum_abstract;
 mod renumbering;
 mod replay;
 mod traces;
@@ -64,7 +63,7 @@ samples! {
     cleaner: "cleaner",
     group: "group-breaks",
     consumers: "consumers",
-    migration: "migration-empty",
+    migration: "migration",
     transactions: "transactions-owners",
     mirror: "mirror",
     share: "share-latest",

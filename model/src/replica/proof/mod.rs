@@ -107,7 +107,7 @@ impl State {
             me: replica.me,
             view: replica.view,
             epoch_start: leader.map(|it| it.epoch_start),
-            is_stand_in: leader.and_then(|it| it.unproven).is_some_and(|it| !it.was_eligible),
+            is_stand_in: leader.and_then(|it| it.unconfirmed).is_some_and(|it| !it.was_eligible),
             high_watermark: replica.high_watermark,
             positions: known
                 .map(|it| Position {

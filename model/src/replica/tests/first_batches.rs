@@ -100,3 +100,17 @@ fn a_batch_after_the_wrap_of_the_numbers_does_not_overtake_one_before_it() {
     leader.step(Event::Announced { producer: ID, epoch: ProducerEpoch(0), sequence: i32::MAX });
     assert_eq!([leader.arrive(3), leader.arrive(3)], [AGAIN, AGAIN]);
 }
+
+#[test]
+fn an_earlier_batch_must_arrive_twice_itself() {
+    let mut leader = Bench::leader();
+    assert_eq!([6, 5, 5].map(|sequence| leader.arrive(sequence)), [AGAIN, AGAIN, Ok(())]);
+}
+
+#[test]
+fn another_producer_takes_no_place_while_there_is_room() {
+    let mut leader = Bench::leader();
+    assert_eq!(leader.arrive(5), AGAIN);
+    leader.announce(ProducerId(8), 0, 1);
+    assert_eq!(leader.arrive(5), Ok(()));
+}

@@ -68,3 +68,17 @@ fn a_producer_stays_fenced_without_its_records_until_its_last_marker_is_old() {
     leader.step(check(20));
     assert!(leader.replica.producers().is_empty());
 }
+
+#[test]
+fn a_marker_above_the_high_watermark_holds_consumers_back_after_a_restart_too() {
+    let mut leader = Bench::leader();
+    leader.transactional(SmallKind::Transactional, 0, JOINED);
+    leader.all_fetch();
+    leader.transactional(SmallKind::Commit, 0, MARKER);
+    let (log, high_watermark) = (&leader.log, Offset(1));
+    let uncommitted = log.read(high_watermark);
+    let ending = log.producers_at(high_watermark).ended_in(SmallLog::headers(&uncommitted));
+    let (partition, producers) = (TopicPartition::default(), log.producers_at(log.end()));
+    let restarted = Replica::new(Shipped, partition, NodeId(0), high_watermark, producers);
+    assert_eq!(restarted.with_ending(ending).last_stable(), Offset(0));
+}

@@ -7,6 +7,7 @@ mod life;
 mod log;
 mod offsets;
 mod replay;
+mod scripts;
 mod shares;
 mod statics;
 mod streams;

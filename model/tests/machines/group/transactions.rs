@@ -142,3 +142,12 @@ fn a_group_with_only_pending_offsets_is_listed_and_does_not_expire() {
     broker.time_out(TimerKey::Expiry);
     assert_eq!(broker.listed().protocol_type, "consumer");
 }
+
+#[test]
+fn a_marker_of_an_earlier_epoch_ends_nothing() {
+    let mut broker = Broker::new();
+    let owner = Producer { epoch: ProducerEpoch(2), ..PRODUCER };
+    broker.commit_in(owner, 5).expect("it is the owner");
+    assert_eq!(broker.end(PRODUCER, true), Err(ErrorCode::InvalidProducerEpoch));
+    assert!(!broker.is_stable());
+}

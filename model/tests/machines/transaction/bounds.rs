@@ -1,7 +1,9 @@
 //! Limits of transactions and of waiting requests.
 
 use super::*;
+use kraft_model::coordinator::Service;
 use kraft_model::limits::{MAX_BATCH_BYTES, MAX_PARKED_REQUESTS, MAX_PARKED_REQUESTS_OF_ONE};
+use kraft_model::transaction::TransactionService;
 
 #[test]
 fn a_transaction_has_as_many_partitions_as_fit_into_its_record() {
@@ -54,4 +56,12 @@ fn requests_that_have_waited_leave_their_room_to_others() {
         fill_the_room(&mut broker, owner);
         broker.write_markers();
     }
+}
+
+#[test]
+fn requests_and_records_are_charged_to_their_transactional_id() {
+    let mut broker = Broker::new();
+    let owner = broker.init(None).expect("a producer");
+    assert_eq!(TransactionService::owner(&add(owner, 0)), Some(ID));
+    assert_eq!(TransactionService::record_owner(&broker.log[0]), Some(ID));
 }

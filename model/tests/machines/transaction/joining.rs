@@ -48,3 +48,9 @@ fn older_clients_have_added_the_partitions_themselves() {
 fn a_deleted_topic_needs_no_marker() {
     assert_eq!(destination(&Image::default(), &("orders".to_owned(), 0)), None);
 }
+
+#[test]
+fn only_the_batches_of_older_clients_are_announced_to_the_leader() {
+    let versions = [TransactionVersion::One, TransactionVersion::Two];
+    assert_eq!(versions.map(|version| Joining::new(version).announced(5)), [Some(5), None]);
+}

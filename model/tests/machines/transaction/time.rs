@@ -14,7 +14,8 @@ fn a_transaction_that_lasts_too_long_is_aborted() {
     assert_eq!(broker.state().phase, Phase::Ongoing);
     broker.set_clock(TIMEOUT.into());
     let aborted = producer(1_001, 1);
-    assert_eq!(broker.markers[0].0.producer, aborted);
+    let marker = &broker.markers[0].0;
+    assert_eq!((marker.producer, marker.version), (aborted, TransactionVersion::Two));
     assert_eq!(broker.end(first, Outcome::Commit), Err(ErrorCode::ProducerFenced));
     broker.write_markers();
     assert_eq!(broker.end(first, Outcome::Abort), Ok(aborted), "the client can go on");

@@ -5,9 +5,9 @@ use kraft_model::mirror::group_offset;
 use kraft_model::replica::{Acks, BatchKind, Event, Origin};
 use kraft_model::transaction::{Producer, TransactionVersion};
 
-use super::super::parts::log::{Batch, Batches, marker, records};
-use super::super::parts::partition::{Produced, produced};
 use super::config::MirrorModel;
+use super::log::{Batch, Batches, marker, records};
+use super::partition::{Produced, produced};
 use super::source::{GROUP, HIGH_WATERMARK, OF_CLIENT};
 use super::state::{OF_PRODUCER, OF_SENDER, State, UNHEARD};
 

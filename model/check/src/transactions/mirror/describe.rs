@@ -1,6 +1,5 @@
 //! The model's name, its bounds and its steps in words.
 
-use super::super::parts::{bounds_in_words, step_in_words};
 use super::actions::Action;
 use super::config::MirrorModel;
 use super::invariants::INVARIANTS;
@@ -14,13 +13,12 @@ impl Checked for MirrorModel {
     }
 
     fn bounds(&self) -> String {
-        let bounds = bounds_in_words(&[
-            (2, "replicas"),
-            (4, "source batches"),
-            (self.elections, "elections"),
-            (self.late_requests, "late requests"),
-        ]);
-        format!("{bounds}, new producers from id {}", self.own_ids().first().0)
+        format!(
+            "2 replicas, 4 source batches, {} elections, {} late requests, new producers from id {}",
+            self.elections,
+            self.late_requests,
+            self.own_ids().first().0
+        )
     }
 
     fn describe_step(&self, before: &State, action: &Action, after: &State) -> String {
@@ -39,11 +37,18 @@ impl Checked for MirrorModel {
             Action::Fetch => "the follower fetches",
             Action::Elect => "the follower becomes the leader",
         };
-        let logs = |state: &State| {
-            let hosts = ["leader", "follower"].into_iter().zip(state.replicas.hosts());
-            hosts.map(|(name, host)| (name.to_owned(), host.log.in_words())).collect()
-        };
-        step_in_words(sentence.to_owned(), logs(before), logs(after), &None)
+        let mut words = sentence.to_owned();
+        let hosts = before.replicas.hosts().into_iter().zip(after.replicas.hosts());
+        for (name, (was, is)) in ["leader", "follower"].into_iter().zip(hosts) {
+            let (was, is) = (was.log.in_words(), is.log.in_words());
+            if was != is {
+                words += &format!(
+                    "
+{name}: {was} -> {is}"
+                );
+            }
+        }
+        words
     }
 
     fn rule_of(&self, property: &str) -> &'static str {

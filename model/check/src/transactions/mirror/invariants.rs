@@ -3,8 +3,8 @@
 use kraft_model::Offset;
 use kraft_model::log::Log;
 
-use super::super::parts::log::Batch;
 use super::config::MirrorModel;
+use super::log::Batch;
 use super::source::{COMMITTED, MIRRORED, OF_CLIENT, OPEN};
 use super::state::State;
 use crate::frame::{Invariant, Witness};

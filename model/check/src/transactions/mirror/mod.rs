@@ -8,8 +8,10 @@ mod actions;
 mod config;
 mod describe;
 mod invariants;
+mod log;
 #[cfg(test)]
 mod negative_controls;
+mod partition;
 mod source;
 mod state;
 

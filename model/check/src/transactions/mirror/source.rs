@@ -7,8 +7,8 @@ use kraft_model::replica::{BatchHeader, BatchKind, ProducerBatch};
 use kraft_model::transaction::Producer;
 use kraft_model::{LeaderEpoch, Offset, ProducerId};
 
-use super::super::parts::log::{Batch, marker, records};
 use super::config::MirrorModel;
+use super::log::{Batch, marker, records};
 
 /// The first number in the tag of a batch. The second one is the offset for which a mirrored batch is meant.
 pub(super) const MIRRORED: usize = 0;

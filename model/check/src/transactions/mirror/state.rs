@@ -3,8 +3,8 @@
 use kraft_model::Offset;
 use kraft_model::replica::Event;
 
-use super::super::parts::partition::{Produced, Replicas};
 use super::config::MirrorModel;
+use super::partition::{Produced, Replicas};
 
 /// The ids of requests.
 pub(super) const OF_SENDER: u64 = 0;

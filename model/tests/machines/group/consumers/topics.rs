@@ -109,19 +109,26 @@ fn a_group_has_as_many_topics_as_its_coordinator_can_store_and_assign() {
         ..Client::new(name).full()
     };
     broker.beat(subscribe("a")).expect("a new member");
-    let mut resolve = |digits: usize, count, version| {
+    let resolve = |broker: &mut Broker, digits: usize, count, version| {
         let topics = (0..count).map(|topic| format!("{topic:0digits$}")).collect();
         let (group, pattern) = (GROUP.to_owned(), ".*".to_owned());
         broker.ask(Request::ResolvePattern { group, pattern, topics, version });
         let group = broker.coordinator.committed().consumer_group(GROUP).expect("it has a member");
         group.pattern(".*").expect("it is resolved").topics.len()
     };
-    assert_eq!((resolve(6, 1, 1), resolve(200, 40_000, 2)), (1, 1), "no record is that large");
-    assert_eq!(resolve(6, 40_000, 3), 40_000);
+    assert_eq!(
+        (resolve(&mut broker, 6, 1, 1), resolve(&mut broker, 200, 40_000, 2)),
+        (1, 1),
+        "no record is that large"
+    );
+    assert_eq!(resolve(&mut broker, 6, 40_000, 3), 40_000);
     for name in ["b", "c", "d", "e"] {
         broker.beat(subscribe(name)).expect("a new member");
     }
     assert_eq!(broker.beat(subscribe("f")), Err(ErrorCode::GroupMaxSizeReached));
+    let kept = [(40_001, 4), (39_999, 5), (40_000, 6)]
+        .map(|(count, version)| resolve(&mut broker, 6, count, version));
+    assert_eq!(kept, [40_000, 39_999, 40_000], "five members have all subscriptions of a group");
 }
 
 /// Compaction may have removed any record that a later one replaces.
