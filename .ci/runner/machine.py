@@ -17,11 +17,13 @@ NEEDS = {
     "aarch64-linux-gnu-gcc": "type aarch64-linux-gnu-gcc",
     "cargo-zigbuild": "type cargo-zigbuild",
     "redis-server": "type redis-server",
-    "docker and docker-compose": "type docker docker-compose",
+    # Debian 12 has version 1 of docker-compose, whose `config` prints no JSON.
+    "docker and docker-compose 2": "type docker && docker-compose config --help | grep -e --format",
     "podman": "type podman",
     # tests/containers/containers.conf chooses runc, and Debian's podman brings crun.
     "podman and runc": "type podman runc",
     "micromamba": "type micromamba",
+    "a connection to GitHub": "GIT_TERMINAL_PROMPT=0 timeout 30 git ls-remote https://github.com/RustSec/advisory-db HEAD",
 }
 
 

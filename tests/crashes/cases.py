@@ -185,7 +185,8 @@ CASES = {
     **python("never_commit", "reads-all-again"),
     # Only the undisturbed runs can judge it.
     **python("totals_in_memory", "wrong-results", id=""),
-    **python("offsets_in_database", id="/id", output="""python3 -c 'import os, sqlite3
+    # SQLite has one writer. A copy that is frozen in a transaction locks the other one out.
+    **python("offsets_in_database", id="/id", options=("--skip", "frozen-copy"), output="""python3 -c 'import os, sqlite3
 for row in sqlite3.connect(os.environ["KRAFT_SCRATCH"] + "/out.jsonl.sqlite").execute("select * from results"): print(*row)'"""),
     # At least once fails exactly-once, and passes the default.
     **java("streams_exactly_once", jvm.kafka, "StreamsTotals", "at_least_once", twin=("exactly_once_v2",), promise=ONCE,

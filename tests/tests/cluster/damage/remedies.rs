@@ -120,9 +120,8 @@ fn compaction_of_the_active_segment_makes_room_on_a_full_disk() {
 #[ignore = "it needs root: `.ci/long operations` runs it"]
 fn a_replica_is_repaired_on_a_disk_without_room_for_a_second_copy_of_its_segment() {
     let scan = "--set log.scrub.interval.ms=500 --set log.scrub.bytes.per.second=200000000";
-    let kafka = Operator::up(&format!(
-        "--controllers 1 --brokers 2 {scan} --set log.min.free.bytes=2000000"
-    ));
+    let room = "--set log.min.free.bytes=2000000 --set log.journal.bytes=131072";
+    let kafka = Operator::up(&format!("--controllers 1 --brokers 2 {scan} {room}"));
     let _disk = SmallDisk::of(&kafka, 2, 24);
     kafka.create("3,2", "");
     for _ in 0..13 {
