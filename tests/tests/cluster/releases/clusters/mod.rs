@@ -6,6 +6,7 @@ pub mod compose;
 pub mod docker_api;
 mod first_start;
 pub mod fixture;
+mod journal;
 mod level_10;
 mod level_8;
 mod level_9;
@@ -42,7 +43,10 @@ pub fn record(end: End, archive: &Path) {
             fixture::record(&local, release);
             run(&local, "down");
         }
-        End::Killed => kill(&local, 4),
+        End::Killed => {
+            kill(&local, 4);
+            journal::lose_page_cache(&local);
+        }
     }
     let json = serde_json::to_string_pretty(&contents).expect("JSON");
     write(&local.dir.path().join(CONTENTS), json);

@@ -5,7 +5,7 @@ use kraft_tests::local::Local;
 use serde::{Deserialize, Serialize};
 
 use super::answers::{self, Answers};
-use super::{End, level_8, level_9, level_10};
+use super::{End, journal, level_8, level_9, level_10};
 use crate::releases::program::{files, has_extension, run, words, write};
 use crate::releases::requests::{Brokers, Member};
 
@@ -76,6 +76,7 @@ pub fn tell(local: &Local, end: End) -> Contents {
     members.push(level_8::tell(local, &brokers));
     // An orderly stop deletes the journal.
     level_8::write_checkpoints(local, end == End::Killed);
+    journal::tell(local);
     let producer_id = brokers.producer(None).id;
     wait_for_replicas(local);
     assert_has_snapshots(local);
@@ -86,6 +87,7 @@ pub fn tell(local: &Local, end: End) -> Contents {
         &level_9::QUESTIONS_ABOUT_RECORDS,
         &level_9::QUESTIONS_ABOUT_REGISTRY,
         &level_9::QUESTIONS_ABOUT_TOPICS,
+        &journal::QUESTIONS,
     ];
     Contents {
         answers: answers::ask(local, &questions.concat()),
