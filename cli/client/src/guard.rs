@@ -28,7 +28,6 @@ static WATCH: OnceLock<Watch> = OnceLock::new();
 
 tokio::task_local! {
     static ON_OWN_TOPICS: ();
-    static UNWATCHED: ();
 }
 
 /// Sets the guard of this process, unless it has one.
@@ -46,11 +45,6 @@ pub fn on_own_topics<F: Future>(work: F) -> impl Future<Output = F::Output> {
     ON_OWN_TOPICS.scope((), work)
 }
 
-/// Runs work whose connections lead to another cluster than the guarded one.
-pub fn unwatched<F: Future>(work: F) -> impl Future<Output = F::Output> {
-    UNWATCHED.scope((), work)
-}
-
 pub(crate) fn is_installed() -> bool {
     GUARD.get().is_some()
 }
@@ -66,6 +60,6 @@ pub(crate) fn allows(effect: Effect) -> bool {
 
 /// Returns the function that wants to know the cluster of a new connection.
 pub(crate) fn cluster_watcher() -> Option<fn(&ClusterMetadata)> {
-    let watch = WATCH.get().filter(|_| UNWATCHED.try_with(|()| ()).is_err())?;
+    let watch = WATCH.get()?;
     (watch.wants_cluster)().then_some(watch.on_cluster)
 }

@@ -32,11 +32,9 @@ pub(crate) struct Overview {
     pub is_idle: bool,
     /// Whether it also sleeps for ever, and runs nothing in the background.
     pub is_asleep: bool,
-    /// Whether its script has started a node. An engine of the last release does not tell, and neither when such a script is idle.
-    #[serde(default)]
+    /// Whether its script has started a node.
     pub has_node: bool,
     /// The topics whose creation by its script has failed at least once.
-    #[serde(default)]
     pub failed_topics: BTreeSet<String>,
     /// The first thing that its script has needed since its start, and that kraft lacks.
     pub lack: Option<String>,

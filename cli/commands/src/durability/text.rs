@@ -148,8 +148,8 @@ pub(super) fn facts(findings: &Findings, finding: &Finding) -> Vec<Fact> {
         );
         add("disks", format!("{} may lose a disk", brokers(lost_disks)));
     }
-    if let Some(covered) = coverage(settings, &finding.answer) {
-        add("covered", covered);
+    if let Some(checked) = coverage(settings, &finding.answer) {
+        add("checked", checked);
     }
     if !findings.told(finding).contains(&Told::Faults) {
         add("faults", headline(finding, Told::Faults));
