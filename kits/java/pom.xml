@@ -2,7 +2,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>kraft-kafka</groupId>
   <artifactId>kraft-junit</artifactId>
-  <version>0.1.1</version>
+  <version>0.2.0</version>
   <name>A real Kafka cluster of its own for each JUnit test, that you may break</name>
   <description>Starts kraft, a Kafka cluster in one program, for tests with JUnit and Spring, and injects faults.</description>
   <!-- For Maven Central, dist/registries/build.py adds the owner's group, address and name. -->

@@ -23,7 +23,7 @@
     <dependency>
       <groupId>kraft-kafka</groupId>
       <artifactId>kraft-junit</artifactId>
-      <version>0.1.1</version>
+      <version>0.2.0</version>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
