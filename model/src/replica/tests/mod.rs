@@ -1,6 +1,7 @@
 //! Tests of the replica machine. A [`Bench`] is one replica with its log; two of them can exchange
 //! messages.
 
+mod crowds;
 mod first_batches;
 mod follower;
 mod isr;

@@ -82,3 +82,14 @@ fn a_marker_above_the_high_watermark_holds_consumers_back_after_a_restart_too() 
     let restarted = Replica::new(Shipped, partition, NodeId(0), high_watermark, producers);
     assert_eq!(restarted.with_ending(ending).last_stable(), Offset(0));
 }
+
+/// T19
+#[test]
+fn an_abort_by_hand_counts_only_while_the_producer_has_written_nothing_since() {
+    let mut leader = Bench::leader();
+    leader.transactional(SmallKind::Transactional, 0, JOINED);
+    let effects = leader.transactional(SmallKind::Abort, 0, Origin::Repair { since: Offset(0) });
+    assert_eq!(replies(&effects)[0].1, Err(ErrorCode::ConcurrentTransactions));
+    leader.transactional(SmallKind::Abort, 0, Origin::Repair { since: Offset(1) });
+    assert_eq!(leader.replica.producers().first_open(), None);
+}

@@ -131,9 +131,35 @@ fn a_response_is_charged_for_all_that_it_copies() {
 }
 
 #[test]
-fn each_record_is_charged_to_its_group() {
+fn the_description_of_a_consumer_group_is_charged_for_its_names_and_partitions() {
+    let memory = |rack: usize, partitions| {
+        let mut broker = Broker::new();
+        broker.know("orders", 7, partitions);
+        broker.ask(Request::ConsumerHeartbeat(kraft_model::group::ConsumerHeartbeat {
+            group: GROUP.to_owned(),
+            rack: Some("r".repeat(rack)),
+            topics: Some(vec!["orders".to_owned()]),
+            ..Default::default()
+        }));
+        let described = broker.ask(Request::DescribeConsumerGroup { group: GROUP.to_owned() });
+        GroupService::response_bytes(&described)
+    };
+    let least = memory(0, 1);
+    assert_eq!([memory(1_000, 1), memory(0, 101)], [least + 1_000, least + 2 * 400]);
+}
+
+#[test]
+fn each_request_and_each_record_is_charged_to_its_group() {
+    assert_eq!(GroupService::owner(&Request::CommitOffsets(commit(nobody(), 1))), Some(GROUP));
     let mut broker = Broker::new();
     let alice = broker.stable(&["alice"]).remove(0);
     broker.commit_offset(&alice, 1).expect("a member commits");
     assert_eq!(Vec::from_iter(broker.log.iter().map(GroupService::record_owner)), [Some(GROUP); 2]);
+}
+
+#[test]
+fn a_group_whose_members_have_long_names_becomes_stable() {
+    let clients = Vec::from_iter(('a'..='h').map(|letter| letter.to_string().repeat(30_000)));
+    let clients = Vec::from_iter(clients.iter().map(String::as_str));
+    assert_eq!(Broker::new().stable(&clients).len(), 8);
 }

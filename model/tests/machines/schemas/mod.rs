@@ -123,6 +123,8 @@ impl Leader {
         for (offset, record) in BTreeMap::from_iter(left) {
             let Ok(()) = compacted.replay(offset, record);
         }
+        compacted.skip_to(self.end());
+        assert_eq!(compacted.end(), self.registry().end());
         assert_eq!(contents(&compacted), contents(self.registry()), "after compaction");
         contents(self.registry())
     }

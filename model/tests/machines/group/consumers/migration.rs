@@ -392,10 +392,10 @@ fn a_commit_that_arrives_late_does_not_lower_the_offset_of_a_consumer() {
 fn the_protocols_of_a_classic_member_count_by_their_bytes() {
     let mut broker = Broker::with_orders();
     broker.reconciled(["alice"]);
-    let fitting = broker.send(heavy("bob", 4, 100_000));
+    let fitting = broker.send(heavy("bob", 11, 40_000));
     broker.joined(fitting);
     assert_eq!(
-        refused(Some(broker.ask(heavy("carol", 5, 100_000)))),
+        refused(Some(broker.ask(heavy("carol", 12, 40_000)))),
         ErrorCode::GroupMaxSizeReached
     );
 }

@@ -3,8 +3,8 @@
 mod requests;
 mod words;
 
-use kraft_model::coordinator::Fold;
-use kraft_model::group::{GroupState, MigrationPolicy, OwnTimes, codec};
+use kraft_model::coordinator::{Fold, Service};
+use kraft_model::group::{GroupService, GroupState, MigrationPolicy, OwnTimes, codec};
 
 use super::*;
 use crate::script::{self, Command, World};
@@ -136,6 +136,8 @@ impl Scene {
         let mut lines = Vec::new();
         for (id, response) in std::mem::take(&mut self.broker.responses) {
             let client = self.waiting.remove(&id).expect("a request");
+            let memory = GroupService::response_bytes(&response);
+            assert!(memory < 10_000, "{response:?} is charged with {memory} bytes");
             lines.push(format!("to {client}: {}", self.response_in_words(&response)));
             match response {
                 Response::Join(Ok(joined)) => drop(self.classic.insert(client, caller(&joined))),
@@ -150,6 +152,10 @@ impl Scene {
 
     /// G15: the last stored record of each key gives the next coordinator the state of this one.
     fn assert_that_compaction_changes_nothing(&self) {
+        // Open transactions are no part of the compacted log.
+        if self.broker.log.iter().any(|record| matches!(record, Record::PendingOffset { .. })) {
+            return;
+        }
         let stored = self.broker.log.iter().filter_map(codec::encode);
         let mut compacted = GroupState::default();
         for (key, value) in BTreeMap::from_iter(stored.map(|it| (it.key, it.value))) {

@@ -3,9 +3,12 @@
 use std::collections::BTreeSet;
 
 use kraft_model::group::share::{ShareHeartbeat, ShareRequest};
-use kraft_model::group::{ConsumerHeartbeat, Partitions, Topics, write_assignment};
+use kraft_model::group::{
+    CommitInTransaction, ConsumerHeartbeat, Partitions, Topics, write_assignment,
+};
 use kraft_model::share::{Progress, Store};
-use kraft_model::{LeaderEpoch, TopicPartition};
+use kraft_model::transaction::{Producer, TransactionVersion};
+use kraft_model::{LeaderEpoch, ProducerEpoch, ProducerId, TopicPartition};
 
 use super::*;
 
@@ -35,6 +38,11 @@ impl Scene {
                 Request::Leave(Leave { group, members: vec![(member, instance)] })
             }
             "commit" => Request::CommitOffsets(self.commit(&client, command)),
+            "commit-in-transaction" => Request::CommitInTransaction(CommitInTransaction {
+                producer: Producer { id: ProducerId(7), epoch: ProducerEpoch(0) },
+                joined: Some((Offset::ZERO, TransactionVersion::Two)),
+                commit: self.commit(&client, command),
+            }),
             "fetch" => {
                 let caller = self.caller(&client, command);
                 Request::FetchOffsets(FetchOffsets { caller, topics: None, require_stable: false })
@@ -147,8 +155,9 @@ impl Scene {
         let mut request = commit(self.caller(client, command), offset);
         let (topic, partition) = named_partition(&word);
         let (topic, topic_id) = (topic.to_owned(), self.topic_id(topic));
+        let metadata = "m".repeat(command.option("metadata").unwrap_or(0));
         request.offsets[0] =
-            OffsetToCommit { topic, topic_id, partition, ..request.offsets[0].clone() };
+            OffsetToCommit { topic, topic_id, partition, metadata, ..request.offsets[0].clone() };
         let version = command.option("version").unwrap_or(request.version);
         CommitOffsets { accepted: command.option("connection").unwrap_or(1), version, ..request }
     }

@@ -71,6 +71,9 @@ impl Scene {
                 format!("offset {topic}{partition}"),
                 stored.as_ref().map(|it| it.committed.offset.0),
             ),
+            Record::PendingOffset { topic, partition, stored, .. } => {
+                format!("pending offset {topic}{partition} {}", stored.committed.offset.0)
+            }
             other => format!("{other:?}"),
         });
         (!records.is_empty()).then(|| format!("log: {}", Vec::from_iter(words).join("; ")))
