@@ -79,9 +79,17 @@ class Machine:
         eventually("the disk is unmounted", lambda: subprocess.run(["umount", self.home], capture_output=True,
                                                                    check=False).returncode == 0, pause_s=0.02)
 
-    def power_failure(self, share_written_back):
+    def is_frozen(self):
+        """A thread goes on for a moment after the signal."""
+        threads = [thread for pid in self.signal(signal.SIGSTOP) for thread in Path(f"/proc/{pid}/task").glob("*/stat")]
+        try:
+            return all(thread.read_text().rpartition(")")[2].split()[0] in "TZ" for thread in threads)
+        except OSError:
+            return False
+
+    def power_failure(self, share_written_back, client):
         """Returns whether a file that was not synced is lost. Otherwise another program has synced all disks."""
-        self.signal(signal.SIGSTOP)
+        eventually("all threads are stopped", self.is_frozen, pause_s=0.002)
         files = [path for path in self.home.rglob("*") if path.is_file() and random.random() < share_written_back]
         canary = self.home / f"canary-{uuid.uuid4()}"
         canary.write_text("not synced")
@@ -90,6 +98,9 @@ class Machine:
                 os.fsync(file.fileno())
         # The file system stays quiet meanwhile: only its own timers could write, and they commit a consistent state.
         run("cp", "--sparse=always", self.image, self.image.with_suffix(".copy"))
+        # When the supervisor dies, the kernel wakes its stopped nodes. What they acknowledge then is not in the copy.
+        client.kill()
+        client.wait()
         self.power_off()
         self.image.with_suffix(".copy").replace(self.image)
         self.power_on()
@@ -166,7 +177,7 @@ class Trial:
             partition = f"{random.choice(['payments', 'events', 'state'])}/0"
             threading.Thread(target=self.move, args=(partition, brokers), daemon=True).start()
             time.sleep(random.choice([0.02, 0.05, 0.1, 0.5, 1]))
-            is_real = self.machine.power_failure(random.choice([0, 0, 0.1, 0.5]))
+            is_real = self.machine.power_failure(random.choice([0, 0, 0.1, 0.5]), worker)
         finally:
             worker.kill()
             worker.wait()

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use kraft_tests::eventually;
+use kraft_tests::local::Local;
 use kraft_tests::producer::{Producer, batch};
 use kraft_tests::wire::{self, Connection, PRODUCE_VERSION};
 use proto_kafka::error::ResponseError::{NotEnoughReplicas, NotLeaderOrFollower, RequestTimedOut};
@@ -21,8 +22,9 @@ struct Story {
 
 impl Story {
     fn begin(replicas: i32, flush: &str) -> Story {
-        let kafka =
-            Operator::up(&format!("--controllers 1 --brokers {replicas} --set log.flush={flush}"));
+        let (count, flush) = (replicas.to_string(), format!("log.flush={flush}"));
+        let shape = ["--controllers", "1", "--brokers", &count, "--set", &flush];
+        let kafka = Operator(Local::plaintext(&shape, "the test writes to each broker's own port"));
         let brokers = Vec::from_iter((2..2 + replicas).map(|id| id.to_string()));
         kafka.create(&brokers.join(","), "--partitions 1 --config min.insync.replicas=2");
         let listed = kafka.json("brokers list")["brokers"].take();
