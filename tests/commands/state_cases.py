@@ -43,7 +43,7 @@ def refused(line: str, cause: str) -> Case:
 
 
 TOPICS = ["orders", "lost", "grown", "configured", "trimmed", "deleted", "moved", "widened", "unaltered", "kept"]
-GROUPS = {"billing": "orders", "stuck": "lost", "rewound": "orders", "dropped": "orders"}
+GROUPS = {"billing": "orders", "stuck": "lost", "rewound": "orders", "dropped": "orders", "forgetful": "orders"}
 FILES = {
     "password": "secret\n",
     "text.avsc": '"string"',
@@ -80,6 +80,7 @@ CASES = [
     Case("groups describe stuck", {HEALTHY: '"lag":2', BROKER_DOWN: '"lag":2', NO_LEADER: '"lag":null'}),
     change("groups delete dropped", "-offset dropped", controller=False),
     refused("groups delete billing missing", "missing"),
+    change("groups delete-offsets forgetful --topic orders", "-offset forgetful", controller=False),
     change("groups reset-offsets rewound --to-earliest", "offset rewound", controller=False),
     change("groups reset-offsets stuck --to-latest", "offset stuck", {NO_LEADER: LEADERLESS}, controller=False),
     Case("transactions list", dict.fromkeys(STATES, '"pending"') | {FEW_RIGHTS: r"^\[\]$"}),

@@ -49,8 +49,8 @@ ALLOWANCE_S = 3.5
 REPLAY_S = 5
 COMMANDS_AT_ONCE = 8
 STATES_AT_ONCE = 2
-# The help lists these under "Records" and "Test an application".
-FURTHER_FAMILIES = ["schemas", "fixture"]
+# The help lists these under other headings than "Administration".
+FURTHER_FAMILIES = ["topics", "groups", "health", "schemas", "fixture"]
 ADMISSION = r"may (still|yet|have)|stays"
 SETTINGS = {"offsets.topic.num.partitions": 2, "transaction.state.log.num.partitions": 2, "min.insync.replicas": 1,
             "transaction.state.log.min.isr": 1, "auto.leader.rebalance.enable": "false"}
@@ -70,7 +70,7 @@ def listed(command: str, heading: str) -> list[str]:
 @functools.cache
 def commands() -> list[str]:
     families = listed("", "Administration")
-    assert "topics" in families, "the help has no section 'Administration'"
+    assert "acls" in families, "the help has no section 'Administration'"
     return [f"{family} {name}".strip() for family in families + FURTHER_FAMILIES for name in listed(family, "Commands:") or [""]]
 
 

@@ -62,7 +62,7 @@ pub struct DeletedOffset {
     pub offset: i64,
 }
 
-/// The group's offsets in these partitions. Each selector must have one.
+/// The group's offsets in these partitions. Each selector must have one, and the client must be allowed to delete them.
 pub async fn offsets_in(
     client: &Client,
     group: &str,
@@ -84,6 +84,8 @@ pub async fn offsets_in(
             .because(format!("it has none in '{topic}{partition}'"))
             .next("'kraft groups describe' shows the groups with their offsets"));
     }
+    let topics = Vec::from_iter(selectors.iter().map(|it| it.topic.as_str()));
+    client.check_offset_deletion(group, &topics).await.doing(|| cannot_delete_offsets(group))?;
     offsets.retain(|it| selectors.iter().any(|selector| has(selector, it)));
     offsets.sort_by(|one, other| (&one.topic, one.partition).cmp(&(&other.topic, other.partition)));
     Ok(offsets

@@ -32,8 +32,27 @@ impl Client {
 
     /// Fails if the client may not commit the group's offsets in these topics.
     pub async fn check_commit(&self, group: &str, topics: &[&str]) -> Result<(), ClientError> {
-        const API: ApiKey = ApiKey::OffsetCommit;
-        self.check_groups(API, &[group.to_owned()], READ).await.remove(group).transpose()?;
+        self.check_offsets(ApiKey::OffsetCommit, group, READ, topics).await
+    }
+
+    /// Fails if the client may not delete the group's offsets in these topics.
+    pub async fn check_offset_deletion(
+        &self,
+        group: &str,
+        topics: &[&str],
+    ) -> Result<(), ClientError> {
+        self.check_offsets(ApiKey::OffsetDelete, group, DELETE, topics).await
+    }
+
+    /// A change of offsets needs an operation on the group, and Read on each topic.
+    async fn check_offsets(
+        &self,
+        api: ApiKey,
+        group: &str,
+        needed: i32,
+        topics: &[&str],
+    ) -> Result<(), ClientError> {
+        self.check_groups(api, &[group.to_owned()], needed).await.remove(group).transpose()?;
         if self.any().await?.version(ApiKey::Metadata)? < TOPIC_VERSION {
             return Ok(());
         }
@@ -45,7 +64,7 @@ impl Client {
         self.call_any(&request).await?.topics.iter().try_for_each(|topic| {
             refuse_if(
                 lacks(topic.topic_authorized_operations, READ),
-                API,
+                api,
                 ErrorCode::TopicAuthorizationFailed,
             )
         })
