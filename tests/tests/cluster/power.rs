@@ -111,7 +111,7 @@ fn under_page_cache_flush_keys_keep_their_topics_and_commands_name_the_others() 
     ["t", "ledger"].iter().for_each(|topic| produce(&kafka, topic, 100));
     kafka.run("kill 1 2 3 --power-failure --stay-down");
     kafka.run("down");
-    let loss = "committed records were lost in a power failure: t/0 at offsets 0 to 99";
+    let loss = "committed records are lost: t/0 at offsets 0 to 99";
     for command in ["up --detach", "status", "health"] {
         let said = said(&kafka, command);
         assert!(said.contains(loss) && !said.contains("ledger/0 at"), "{command}: {said}");

@@ -200,7 +200,7 @@ impl Health {
         let lags = |it: &Partition| {
             it.replicas.iter().any(|id| !it.isr.contains(id) && !it.adding.contains(id))
         };
-        let unclean = "start their brokers; 'kraft partitions elect --unclean TOPIC' goes on without them, and can lose records";
+        let unclean = "start their brokers if any are down; 'kraft partitions elect --unclean TOPIC' goes on without them, and can lose records";
         let wait = "start the brokers that are down, then run 'kraft wait'; if all run, the log of the one that lags says why";
         let has_broker = |it: &Partition| it.replicas.iter().any(|&id| survey.is_alive(id));
         let lost =

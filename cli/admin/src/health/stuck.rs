@@ -16,7 +16,7 @@ use kraft_output::{Context, Failure, command, list, size};
 
 /// A text names so many places. JSON has all.
 const SHOWN: usize = 5;
-/// The kind of the finding about a power failure.
+/// The kind of the finding about records that no replica has any more.
 pub const RECORDS_LOST: &str = "records-lost";
 const MOVES_PATIENCE: Duration = Duration::from_millis(300);
 
@@ -178,7 +178,7 @@ fn losses(mut lost: Vec<StuckOffsets>) -> Option<Finding> {
     lost.dedup_by_key(|it| it.partition);
     let next = "write the records again from their source, and check the consumers' offsets; the cause is \
                 log.flush=page-cache, or damage that the brokers have logged. This is shown until the brokers restart";
-    at_places(RECORDS_LOST, "committed records were lost in a power failure", &lost, next)
+    at_places(RECORDS_LOST, "committed records are lost", &lost, next)
 }
 
 /// The topic for a command, if there is only one.

@@ -69,12 +69,12 @@ pub struct FoundLog {
     /// The transactions whose markers may not be committed.
     pub ending: Vec<EndedTransaction>,
     pub directory: Arc<Path>,
-    /// The end of the last committed record that the log lacks after a power failure, with its epoch.
+    /// The end of the last committed record that the log lacks after a power failure or damage, with its epoch.
     pub missing: Option<EpochEnd>,
 }
 
 impl FoundLog {
-    /// The partition had committed the records up to here before a power failure.
+    /// The partition had committed the records up to here before this start.
     pub fn expect(&mut self, committed: EpochEnd) {
         let is_later = self.missing.is_none_or(|known| known.end < committed.end);
         if is_later && self.log.lacks(committed).is_some() {

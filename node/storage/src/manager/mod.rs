@@ -242,9 +242,10 @@ impl LogManager {
         let topic_name = Some(&**topic).filter(|_| config.flushes_before_ack && !is_named);
         log.join_journal(Journaled::created(Arc::clone(&directory.journal), id, topic_name));
         let place = Arc::clone(log.place());
+        let committed = self.online().find_map(|one| one.offsets().take_vanished(&key, id.topic));
         directory.offsets().assign_name(key, log.number(), place, metadata);
         directory.count.fetch_add(1, Ordering::Relaxed);
-        Ok(Some(FoundLog {
+        let mut created = FoundLog {
             topic: Arc::clone(topic),
             log,
             high_watermark: Offset::ZERO,
@@ -252,7 +253,11 @@ impl LogManager {
             ending: Vec::new(),
             missing: None,
             directory: Arc::clone(&directory.path),
-        }))
+        };
+        if let Some(committed) = committed {
+            created.expect(committed);
+        }
+        Ok(Some(created))
     }
 
     /// Before a log is created in `home`: returns the log that has this name there, and whether the

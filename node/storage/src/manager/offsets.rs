@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use kraft_model::collect::CollectByInsert;
-use kraft_model::{Offset, TopicId, TopicPartition};
+use kraft_model::{EpochEnd, Offset, TopicId, TopicPartition};
 
 use super::changes::{self, ChangeLog};
 use super::checked_offsets::{self, Entries, Entry};
@@ -44,6 +44,8 @@ pub(super) struct Offsets {
     /// in the checkpoints that are being written.
     forgotten: BTreeSet<Key>,
     being_forgotten: BTreeSet<Key>,
+    /// The last entries of the logs that were missing at the start.
+    vanished: Entries,
     /// A checkpoint could not be read, or is missing.
     pub is_lost: bool,
     /// The directory had `.kraft_checkpoint` when it was opened.
@@ -209,8 +211,18 @@ impl Offsets {
             named.filter(|key| !homes.contains(*key)).cloned().collect_by_insert();
         let missing = others.into_iter().filter_map(|key| self.of(&key).map(|state| (key, state)));
         let missing: BTreeMap<Key, OpenState> = missing.collect_by_insert();
-        missing.keys().for_each(|key| self.forget(key));
+        for key in missing.keys() {
+            self.vanished.extend(self.checked(key).map(|entry| (key.clone(), entry)));
+            self.forget(key);
+        }
         missing
+    }
+
+    /// What a log of this topic had committed, if it was missing at the start.
+    pub(super) fn take_vanished(&mut self, key: &Key, topic: TopicId) -> Option<EpochEnd> {
+        let entry = self.vanished.remove(key)?;
+        (entry.topic == topic && entry.epoch >= 0)
+            .then_some(EpochEnd { epoch: entry.epoch, end: entry.high_watermark })
     }
 
     /// Whether the files may still contain a removed log, or disagree.

@@ -250,7 +250,7 @@ impl LogManager {
             directory: Arc::clone(&directory.path),
         };
         if let Some(Entry { epoch, high_watermark: end, .. }) =
-            checked.filter(|_| !directory.is_intact)
+            checked.filter(|_| !directory.is_intact || recovery.damage.is_some())
         {
             found.expect(EpochEnd { epoch, end });
         }

@@ -71,6 +71,32 @@ fn a_segment_that_is_put_back_ends_the_hole_that_a_start_has_noted() {
 }
 
 #[test]
+fn health_names_the_last_records_that_every_replica_has_lost() {
+    type Damage = fn(&Operator, i32);
+    let damages: [(Damage, &str); 2] = [
+        (|kafka, node| kafka.flip(node, "t-0", 2, IN_RECORDS), "offsets 20 to 29"),
+        (
+            |kafka, node| fs::remove_dir_all(kafka.data(node).join("t-0")).expect("it is ours"),
+            "offsets 0 to 29",
+        ),
+    ];
+    for (damage, offsets) in damages {
+        let kafka = Operator::up("--controllers 1 --brokers 2");
+        kafka.create("2,3", "");
+        kafka.write_thirty();
+        kafka.run("down");
+        [2, 3].into_iter().for_each(|node| damage(&kafka, node));
+        kafka.run("up --detach");
+        let loss = format!("committed records are lost: t/0 at {offsets}");
+        eventually(&loss, || {
+            let health = kafka.attempt("health");
+            let is_named = String::from_utf8_lossy(&health.stdout).contains(&loss);
+            (is_named && !health.status.success()).then_some(())
+        });
+    }
+}
+
+#[test]
 fn retention_passes_a_damaged_segment_of_an_only_replica() {
     for limit in ["retention.ms=1000", "retention.bytes=1"] {
         let kafka = Operator::up("--combined 1 --set log.retention.check.interval.ms=200");
