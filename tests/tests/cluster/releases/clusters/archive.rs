@@ -70,13 +70,14 @@ pub fn unpack_state(archive: &Path, local: &Local) {
     move_state(&dir, DIRECTORY, &dir.to_string_lossy());
 }
 
-/// Replaces a path in links and texts. Volumes stay as they are, so they must open at any path.
+/// Replaces a path in links and texts. Volumes and the ledger of acknowledged records stay as they are, so they must open at any path.
 fn move_state(dir: &Path, old: &str, new: &str) {
+    let is_data = |file: &Path| file.iter().any(|part| part == "volumes" || part == "acknowledged");
     for file in leaves(dir) {
         if let Ok(target) = fs::read_link(&file) {
             fs::remove_file(&file).expect("it is ours");
             symlink(target.to_string_lossy().replace(old, new), &file).expect("it is ours");
-        } else if file.is_file() && !file.iter().any(|part| part == "volumes") {
+        } else if file.is_file() && !is_data(&file) {
             replace(&file, old, new);
         }
     }
