@@ -13,9 +13,18 @@ use crate::releases::registry::Registry;
 /// By their commands, or their requests to the schema registry.
 pub type Answers = BTreeMap<String, Value>;
 
-/// The end of a log moves when its open transaction is aborted.
-const CHANGING: [&str; 8] =
-    ["leader", "leader_epoch", "isr", "offline", "coordinator", "end", "lag", "size_bytes"];
+/// The end of a log moves when its open transaction is aborted, and a lag in time grows.
+const CHANGING: [&str; 9] = [
+    "leader",
+    "leader_epoch",
+    "isr",
+    "offline",
+    "coordinator",
+    "end",
+    "lag",
+    "lag_ms",
+    "size_bytes",
+];
 /// Whole records.
 const FORMATTED: &str = r"--format %T\t%p\t%o\t%h\t%k\t%v\n --null -";
 
