@@ -123,10 +123,10 @@ def served_strangers(cluster: OperatedNodes) -> int:
 
 
 def check_stored_logs(cluster: OperatedNodes) -> None:
-    """Nodes without `kraft up` keep no ledger of acknowledged records, and stopped ones have no high watermark."""
+    """Nodes without `kraft up` keep no ledger of acknowledged records."""
     report = json.loads(call(NEW, "status", "--verify", "--output", "json", "--dir", cluster.dir).stdout)["verify"]
     unchecked = {what for gap in report["not_checked"] for what in gap["what"]}
-    assert unchecked <= {"the acknowledged records", "the committed metadata"}, report
+    assert unchecked <= {"the acknowledged records"}, report
     assert {row["verdict"] for row in report["invariants"]} - {"nothing-to-check"} == {"holds"}, report
 
 

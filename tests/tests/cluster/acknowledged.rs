@@ -86,6 +86,22 @@ fn heal_names_the_records_that_two_power_failures_have_lost() {
 }
 
 #[test]
+fn a_stopped_cluster_does_not_pass_if_its_controller_has_lost_the_topic() {
+    let kafka = Operator::up("--controllers 1 --brokers 1");
+    let controller_log = || kafka.segments(1, "__cluster_metadata-0").swap_remove(0);
+    kafka.run("down");
+    let without_topic = fs::read(controller_log()).expect("a segment");
+    kafka.run("up --detach --topic t:1");
+    produce(&kafka, "t", 10);
+    kafka.run("down");
+    assert_has(&kafka, 10);
+    fs::write(controller_log(), without_topic).expect("it is ours");
+    assert_ends(&kafka.attempt("status --verify"), 1, "the logs of most voters lack it");
+    fs::remove_file(controller_log()).expect("it is ours");
+    assert_ends(&kafka.attempt("status --verify"), 1, "lacks the logs of a majority");
+}
+
+#[test]
 fn a_loss_is_remembered_after_other_records_took_the_offsets_and_were_trimmed() {
     let kafka = single();
     produce(&kafka, "t", 10);

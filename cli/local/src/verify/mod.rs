@@ -105,7 +105,6 @@ async fn settled_snapshot(
 }
 
 fn check_metadata(snapshot: &ClusterSnapshot, report: &mut Report) {
-    const COMMITTED: &str = "the committed metadata";
     for (node, why) in &snapshot.unreadable {
         report.cannot_check(format!("node {node}"), why.clone());
     }
@@ -119,13 +118,9 @@ fn check_metadata(snapshot: &ClusterSnapshot, report: &mut Report) {
             report.high_watermark = Some(end.0);
             *end
         }
-        Known::Settled(end) => {
-            report
-                .leave_out(COMMITTED, "no controller is running, so the high watermark is unknown");
-            *end
-        }
+        Known::Settled(end) => *end,
         Known::Unknown(why) => {
-            report.cannot_check(COMMITTED, why);
+            report.cannot_check("the committed metadata", why);
             Offset::ZERO
         }
     };

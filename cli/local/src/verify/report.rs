@@ -56,9 +56,6 @@ pub enum Verdict {
 pub struct NotChecked {
     pub why: String,
     pub what: Vec<String>,
-    /// No stopped cluster can show this, so it is no failure.
-    #[serde(skip)]
-    is_expected: bool,
 }
 
 impl Report {
@@ -101,14 +98,8 @@ impl Report {
         match self.not_checked.iter_mut().find(|one| one.why == why) {
             Some(one) if one.what.contains(&what) => {}
             Some(one) => one.what.push(what),
-            None => self.not_checked.push(NotChecked { why, what: vec![what], is_expected: false }),
+            None => self.not_checked.push(NotChecked { why, what: vec![what] }),
         }
-    }
-
-    /// Something that only a running cluster can show.
-    pub(super) fn leave_out(&mut self, what: &str, why: &str) {
-        let (what, why) = (vec![what.to_owned()], why.to_owned());
-        self.not_checked.push(NotChecked { why, what, is_expected: true });
     }
 
     pub fn is_violated(&self) -> bool {
@@ -137,8 +128,7 @@ impl Report {
 
     /// The exit code is 3 for a violation, and 1 if something could not be checked.
     pub fn conclude(&self, waivers: &Waivers) -> Result<(), Failure> {
-        let unexpected = self.not_checked.iter().filter(|it| !it.is_expected);
-        let gaps = unexpected.map(|NotChecked { why, what, .. }| {
+        let gaps = self.not_checked.iter().map(|NotChecked { why, what }| {
             let first = what.first().map_or("", String::as_str);
             Gap::new(if first == LEDGER { "ledger" } else { "logs" }, format!("{first}: {why}"))
         });
@@ -149,7 +139,7 @@ impl Report {
 
     /// Whether all is checked, and nothing is violated.
     pub fn is_clean(&self) -> bool {
-        !self.is_violated() && self.not_checked.iter().all(|it| it.is_expected)
+        !self.is_violated() && self.not_checked.is_empty()
     }
 
     fn violated(&self) -> impl Iterator<Item = &Invariant> {
@@ -178,7 +168,7 @@ impl Report {
                     &format!("  if the faults were meant to lose them, add --allow {ALLOW_LOSS}\n");
             }
         }
-        for NotChecked { why, what, .. } in &self.not_checked {
+        for NotChecked { why, what } in &self.not_checked {
             let shown = what.iter().take(NAMES).cloned().collect::<Vec<_>>().join(", ");
             let more = match what.len().saturating_sub(NAMES) {
                 0 => String::new(),
@@ -265,7 +255,6 @@ mod tests {
         let mut report = report();
         report.acknowledged.records = Some(200_000);
         assert_eq!(report.text(), "200,000 acknowledged records are all there");
-        report.leave_out("the committed metadata", "no controller is running");
         assert!(report.conclude(&Waivers::default()).is_ok());
         report.cannot_check("t-0", "it has changed");
         assert!(matches!(report.conclude(&Waivers::default()), Err(Failure::Reported(_))));

@@ -10,13 +10,14 @@ use std::time::{Duration, Instant};
 use kraft_admin::quorum;
 use kraft_base::quorum_view::{QuorumView, VoterView};
 use kraft_config::Directories;
-use kraft_model::collect::CollectByInsert;
 use kraft_model::metadata::Image;
-use kraft_model::raft::{SnapshotId, StoredState};
+use kraft_model::raft::{CommitPoint, SnapshotId, StoredState};
 use kraft_model::{Epoch, NodeId, Offset, ReplicaKey};
 use kraft_output::Failure;
 use kraft_peer::record::decode_batch;
-use kraft_storage::{METADATA_LOG, MetadataView, StorageError, read_meta, read_quorum_state};
+use kraft_storage::{
+    METADATA_LOG, MetadataView, StorageError, read_commit_point, read_meta, read_quorum_state,
+};
 
 use super::entry::Entries;
 use crate::cluster::{Cluster, Node, SupervisorState};
@@ -92,6 +93,8 @@ pub(super) struct NodeSnapshot {
 struct Answers {
     views: BTreeMap<i32, QuorumView>,
     states: BTreeMap<i32, StoredState>,
+    /// The last batch that each node has replayed.
+    commit_points: BTreeMap<i32, CommitPoint>,
     known: Option<Known>,
 }
 
@@ -125,7 +128,7 @@ pub(super) async fn snapshot_at_once(local: ClusterRef<'_>) -> Result<ClusterSna
     let running = running_nodes(local)?;
     let mut snapshot = read_nodes(local, &running, ask(local, &running).await);
     if matches!(snapshot.known, Known::Unknown(_)) || !snapshot.leader_has_committed() {
-        snapshot.known = settled(&snapshot.nodes, &snapshot.controllers);
+        snapshot.known = settled(&snapshot.nodes, &snapshot.controllers, &BTreeMap::new());
     }
     Ok(snapshot)
 }
@@ -140,17 +143,20 @@ async fn ask(local: ClusterRef<'_>, running: &[&Node]) -> Answers {
     let ports = running.iter().filter_map(|node| node.controller_port.or(node.broker_port));
     let addresses: Vec<String> = ports.map(|port| format!("127.0.0.1:{port}")).collect();
     let views = quorum::views(&addresses, &local.cluster.access, NODE_TIMEOUT).await;
-    let states = local.cluster.nodes.iter().filter_map(|node| {
-        let dir = dirs(local, node).ok()?.metadata_log_dir.join(METADATA_LOG);
-        Some((node.id, read_quorum_state(&dir).ok()?))
-    });
-    let states: BTreeMap<i32, StoredState> = states.collect_by_insert();
+    let (mut states, mut commit_points) = (BTreeMap::new(), BTreeMap::new());
+    for node in &local.cluster.nodes {
+        // `read_node` reports a node whose files cannot be read.
+        let Ok(dirs) = dirs(local, node) else { continue };
+        let dir = dirs.metadata_log_dir.join(METADATA_LOG);
+        states.extend(read_quorum_state(&dir).ok().map(|state| (node.id, state)));
+        commit_points.extend(read_commit_point(&dir).ok().flatten().map(|point| (node.id, point)));
+    }
     let has_controller = running.iter().any(|node| node.controller_port.is_some());
     let known = has_controller.then(|| {
         let why = "the running controllers know no leader of the quorum";
         committed_by_leader(&views, &states).unwrap_or(Known::Unknown(why.to_owned()))
     });
-    Answers { views, states, known }
+    Answers { views, states, commit_points, known }
 }
 
 fn read_nodes(local: ClusterRef<'_>, running: &[&Node], answers: Answers) -> ClusterSnapshot {
@@ -169,7 +175,8 @@ fn read_nodes(local: ClusterRef<'_>, running: &[&Node], answers: Answers) -> Clu
             ReplicaKey { id: NodeId(controller.id), directory: kraft_model::DirectoryId(0) };
         controllers.push(read.map_or(unread, |node| node.quorum.key));
     }
-    let known = answers.known.unwrap_or_else(|| settled(&nodes, &controllers));
+    let known =
+        answers.known.unwrap_or_else(|| settled(&nodes, &controllers, &answers.commit_points));
     ClusterSnapshot { controllers, nodes, unreadable, known, running }
 }
 
@@ -288,17 +295,36 @@ fn rank(entries: &Entries) -> (i32, Offset) {
     (entries.all().last().map_or(0, |last| last.epoch), entries.end())
 }
 
-fn settled(nodes: &[NodeMetadata], controllers: &[ReplicaKey]) -> Known {
+/// The voters' logs show what is committed only if they have lost nothing, so a majority must have each node's commit point.
+fn settled(
+    nodes: &[NodeMetadata],
+    controllers: &[ReplicaKey],
+    commit_points: &BTreeMap<i32, CommitPoint>,
+) -> Known {
     let voters = voters(nodes, controllers, Offset(i64::MAX));
     let logs = nodes.iter().map(|node| (node.quorum.key, &node.quorum.entries));
     let of_voters: Vec<&Entries> =
         logs.filter(|(key, _)| voters.contains(key)).map(|(_, entries)| entries).collect();
-    match settled_end(&of_voters, voters.len()) {
-        Some(end) => Known::Settled(end),
-        None => {
-            Known::Unknown("this directory lacks the logs of a majority of the voters".to_owned())
-        }
+    let Some(end) = settled_end(&of_voters, voters.len()).filter(|end| *end > Offset::ZERO) else {
+        return Known::Unknown(
+            "this directory lacks the logs of a majority of the voters".to_owned(),
+        );
+    };
+    let is_kept = |point: &CommitPoint| {
+        of_voters.iter().filter(|log| has_batch(log, point)).count() > voters.len() / 2
+    };
+    match commit_points.iter().find(|(_, point)| !is_kept(point)) {
+        Some((node, point)) => Known::Unknown(format!(
+            "node {node} has replayed the metadata up to offset {}, and the logs of most voters lack it",
+            point.base
+        )),
+        None => Known::Settled(end),
     }
+}
+
+/// A snapshot stands for the records before a log's start.
+fn has_batch(log: &Entries, point: &CommitPoint) -> bool {
+    point.base < log.start() || log.at(point.base).is_some_and(|entry| entry.epoch == point.epoch.0)
 }
 
 /// The largest offset up to which the logs of a majority of `voters` agree.
