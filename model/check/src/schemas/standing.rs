@@ -110,8 +110,10 @@ mod tests {
         for situation in situations() {
             let Situation { replicas, in_sync, min_isr, is_joining, .. } = situation;
             let (replica, log) = situation.replica(rules);
-            let (standing, committed) =
-                (situation.standing(rules).unwrap(), replica.high_watermark());
+            let (standing, committed) = (
+                situation.standing(rules).expect("the leader has a standing"),
+                replica.high_watermark(),
+            );
             // A successor comes from the ISR that the controller knows, or from the ELR while that ISR is too small.
             let electable = match in_sync < min_isr.min(replicas) {
                 true => replicas,
