@@ -161,6 +161,7 @@ fn a_late_heartbeat_does_not_make_a_static_member_run_again() {
 }
 
 #[test]
+#[cfg(feature = "check")]
 fn a_static_member_that_has_stopped_keeps_no_memory_for_the_partitions_of_others() {
     let mut broker = Broker::with_orders();
     let mut alice = Client::new("alice");
