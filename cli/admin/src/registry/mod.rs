@@ -1,7 +1,6 @@
 //! A client of any schema registry with Confluent's API.
 //!
-//! [`Registry`] has its requests, [`SchemaFile`] reads a schema with the files that it imports, and [`Schemas`] decodes
-//! records.
+//! [`Registry`] has its requests, and [`SchemaFile`] reads a schema with the files that it imports.
 
 mod api;
 mod checks;
