@@ -95,6 +95,10 @@ fn a_stopped_cluster_does_not_pass_if_its_controller_has_lost_the_topic() {
     produce(&kafka, "t", 10);
     kafka.run("down");
     assert_has(&kafka, 10);
+    let commit_point = controller_log().with_file_name("commit-point");
+    fs::remove_file(&commit_point).and_then(|()| fs::create_dir(&commit_point)).expect("ours");
+    assert_ends(&kafka.attempt("status --verify"), 1, "commit-point");
+    fs::remove_dir(&commit_point).expect("it is ours");
     fs::write(controller_log(), without_topic).expect("it is ours");
     assert_ends(&kafka.attempt("status --verify"), 1, "the logs of most voters lack it");
     fs::remove_file(controller_log()).expect("it is ours");

@@ -215,6 +215,8 @@ fn read_node(
     let own = dirs.metadata_log_dir;
     let meta = read_meta(&own).map_err(text)?;
     let dir = own.join(METADATA_LOG);
+    // `ask` has left out a commit point that cannot be read.
+    read_commit_point(&dir).map_err(text)?;
     let log = MetadataView::read(&dir).map_err(text)?;
     let snapshots = snapshots(&log, &dir).map_err(|error| error.to_string())?;
     let entries = Entries::of(&log);
