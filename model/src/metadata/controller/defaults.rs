@@ -16,9 +16,9 @@ pub(super) const SAFE_MIN_ISR: i32 = 2;
 pub struct ControllerDefaults {
     /// `num.partitions`
     pub num_partitions: i32,
-    /// `default.replication.factor`. Without it a topic gets [`SAFE_REPLICAS`], or one replica on each broker if there are fewer.
+    /// `default.replication.factor`. Without it a topic gets `SAFE_REPLICAS`, or one replica on each broker if there are fewer.
     pub default_replication_factor: Option<i16>,
-    /// Whether a new topic with [`SAFE_REPLICAS`] gets [`SAFE_MIN_ISR`], unless somebody has chosen a minimum for it or for the cluster.
+    /// Whether a new topic with `SAFE_REPLICAS` gets `SAFE_MIN_ISR`, unless somebody has chosen a minimum for it or for the cluster.
     pub raises_min_isr: bool,
     /// `min.insync.replicas`. A new cluster has it in its metadata as the default, so that
     /// controllers and brokers use the same value (KAFKA-16540).
