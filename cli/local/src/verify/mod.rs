@@ -23,6 +23,7 @@ mod partitions;
 mod patience;
 mod quorum;
 mod report;
+mod settled;
 mod snapshot;
 mod watermarks;
 
