@@ -126,6 +126,8 @@ pub fn apply(args: &ApplyArgs) -> Result<(), Failure> {
         let doubts = Doubts::of(&wanted, &present, &surroundings, &difference.steps);
         doubts.print();
         let run = Run::new(&client, &system, &wanted, &args.delete, &difference.steps);
+        let require_all_listed =
+            || args.waivers.require(present.unlisted.clone(), "topics may be left to delete");
         let result = match difference.steps.len() {
             _ if args.check => {
                 let is_known =
@@ -135,8 +137,10 @@ pub fn apply(args: &ApplyArgs) -> Result<(), Failure> {
                     .judge(difference.steps.iter().any(is_known), present.gaps(&wanted));
                 judgement.conclude("cannot compare the file with the cluster")
             }
-            0 => Ok(()),
-            _ => carry_out(args, &client, &wanted, &run, &doubts).await,
+            0 => require_all_listed(),
+            _ => carry_out(args, &client, &wanted, &run, &doubts)
+                .await
+                .and_then(|()| require_all_listed()),
         };
         let outcomes = run.outcomes();
         let shown = args.output.answer(&json_of(&difference, &outcomes), |_| {

@@ -454,6 +454,12 @@ fn what_the_brokers_may_hide_from_a_user_is_a_gap() {
     for (owned, code) in [("shop.*", 0), ("'*'", 1)] {
         write(&local, &format!("topics: [{{name: shop.a}}]\nowns: {{topics: {owned}}}"));
         as_ann(code, "apply k.yaml --check --delete topics");
+        as_ann(code, "apply k.yaml --delete topics");
     }
+    as_ann(0, "apply k.yaml --delete topics --waive hidden-topics");
+    ends(&local, 0, "topics create shop.old");
+    ends(&local, 0, "acls allow CN=ann delete --topic shop.old");
+    let said = as_ann(1, "apply k.yaml --delete topics --yes");
+    assert!(said.contains("1 change made") && said.contains("may be left to delete"), "{said}");
     assert!(as_ann(1, r"fixture save saved.tar --topic shop\.a").contains("--waive groups"));
 }

@@ -43,7 +43,7 @@ pub struct Observed {
     pub(super) hidden: Vec<String>,
     pub(super) warnings: Vec<String>,
     /// Topics that are to be deleted may be hidden from the client.
-    unlisted: Option<Gap>,
+    pub unlisted: Option<Gap>,
 }
 
 impl Observed {
