@@ -9,6 +9,7 @@
 pub mod access;
 pub mod declared;
 pub mod health;
+pub mod hidden;
 pub mod http;
 pub mod ids;
 pub mod pattern;

@@ -1,8 +1,5 @@
 //! Regular expressions for names.
 
-use kraft_client::Client;
-use kraft_model::ErrorCode;
-use kraft_output::{Context, Failure, Gap};
 use regex_automata::nfa::thompson::{self, pikevm::PikeVM};
 use regex_automata::util::syntax;
 use regex_syntax::hir::literal::{Extractor, Literal};
@@ -48,19 +45,4 @@ impl Pattern {
     pub fn matches(&self, name: &str) -> bool {
         self.matcher.is_match(&mut self.matcher.create_cache(), name)
     }
-}
-
-/// Brokers list only the topics that a client may describe. They admit that only if it asks for a name, such as these samples.
-pub async fn gap_of_hidden(client: &Client, samples: &[&str]) -> Result<Option<Gap>, Failure> {
-    let answers =
-        client.metadata(Some(samples)).await.doing(|| "cannot list the topics".to_owned())?;
-    let refusal = ErrorCode::TopicAuthorizationFailed.code();
-    Ok(answers.topics.values().find(|topic| topic.error == refusal).map(|topic| {
-        let names = topic.name.replace(ANY_TOPIC, "*");
-        Gap::new(
-            "hidden-topics",
-            format!("you may not describe '{names}', so topics may be missing here"),
-        )
-        .next("choose only topics that you may describe")
-    }))
 }

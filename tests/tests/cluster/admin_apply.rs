@@ -462,4 +462,14 @@ fn what_the_brokers_may_hide_from_a_user_is_a_gap() {
     let said = as_ann(1, "apply k.yaml --delete topics --yes");
     assert!(said.contains("1 change made") && said.contains("may be left to delete"), "{said}");
     assert!(as_ann(1, r"fixture save saved.tar --topic shop\.a").contains("--waive groups"));
+
+    write(&local, "topics: [{name: shop.a}]\nowns: {topics: shop.*}");
+    ends(&local, 0, "acls allow CN=ann describe --whole-cluster");
+    ends(&local, 0, "acls deny CN=bob describe --topic shop.a");
+    ends(&local, 0, "acls deny CN=ann describe --topic hr");
+    as_ann(0, "apply k.yaml --check --delete topics");
+    ends(&local, 0, "acls deny CN=ann describe --topic shop.pay --prefixed");
+    assert!(as_ann(1, "apply k.yaml --check --delete topics").contains("'shop.pay*'"));
+    ends(&local, 0, "acls deny CN=ann describe --topic shop.b.secret");
+    assert!(as_ann(1, r"export --only topics --topics shop\.[ab].*").contains("'shop.b.secret'"));
 }

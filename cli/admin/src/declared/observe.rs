@@ -14,12 +14,12 @@ use super::boundary::{Boundary, Names};
 use super::change::{Change, Step};
 use super::declaration::{Declaration, Part, Place, Placed, Topic, is_internal, is_throttle};
 use super::lockout::{Caller, Identity};
-use crate::pattern::{ANY_TOPIC, gap_of_hidden};
+use crate::hidden::{TOPICS_PER_REQUEST, gap_of_hidden};
+use crate::pattern::ANY_TOPIC;
 use crate::requests::{acls, configs, quotas};
 use crate::system::{System, Vendor};
 use crate::units::in_unit_of_topics;
 
-const TOPICS_PER_REQUEST: usize = 5_000;
 /// This source marks a setting of the topic itself.
 const OWN_SETTING: &str = "dynamic-topic";
 /// The name of a gap.
