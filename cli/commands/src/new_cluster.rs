@@ -51,7 +51,7 @@ pub(crate) struct NewClusterArgs {
     /// properties are in DIR/secure
     #[arg(long)]
     pub secure: bool,
-    /// A key of every node's configuration; can be given several times. A new cluster keeps it, an existing one has it until it stops
+    /// A key of every node's configuration; can be given several times. The cluster keeps it for later starts
     #[arg(long, value_name = "KEY=VALUE", value_parser = config_value)]
     pub set: Vec<(String, String)>,
     /// Create this topic, if it does not exist; can be given several times

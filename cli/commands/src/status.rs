@@ -35,8 +35,8 @@ use properties::Dialect;
 #[derive(Debug, clap::Args)]
 #[command(group = clap::ArgGroup::new("verification").multiple(true))]
 pub struct StatusArgs {
-    /// Check that no record is lost that was acknowledged with acks=all, and that the replicas agree. The exit code
-    /// is 3 for a violation, and 1 if something cannot be checked
+    /// Check that no record is lost that was acknowledged with acks=all, and that the electable replicas agree. The
+    /// exit code is 3 for a violation, and 1 if something cannot be checked
     ///
     /// Compares the logs with the brokers' ledger of acknowledgements, and checks the invariants of 'kraft check' on
     /// them. Waits up to 30 s for nodes and partitions that recover from a fault. Changes nothing.
