@@ -255,6 +255,21 @@ fn what_cannot_be_checked_is_no_pass() {
 }
 
 #[test]
+fn a_new_ledger_owes_the_records_that_the_cluster_has_already() {
+    let kafka = single();
+    produce(&kafka, "t", 30);
+    kafka.run("topics trim t --before 12 --yes");
+    kafka.run("down");
+    fs::remove_dir_all(kafka.0.cluster_dir().join("acknowledged")).expect("the directory is ours");
+    kafka.run("up --detach");
+    assert_has(&kafka, 18);
+    kafka.run("topics trim t --before 20 --yes");
+    assert_has(&kafka, 10);
+    kafka.run("kill 1 --lose-disk");
+    assert_lost(&kafka, "t/0 has lost offsets 20 to 29");
+}
+
+#[test]
 fn a_loss_is_not_named_as_complete_if_a_log_cannot_be_read_to_its_end() {
     let kafka = single();
     kafka.write_thirty();

@@ -47,7 +47,7 @@ impl Acknowledged {
     /// The line for a check that has found all of them.
     pub(super) fn pass(&self) -> String {
         match self.records {
-            None | Some(0) => "no acknowledged record is lost: the topics have none that were written with acks=all".to_owned(),
+            None | Some(0) => "no acknowledged record is lost: the ledger has none that was written to a topic with acks=all".to_owned(),
             Some(1) => "1 acknowledged record is there".to_owned(),
             Some(records) => format!("{} acknowledged records are all there", grouped(records)),
         }

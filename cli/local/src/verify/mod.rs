@@ -9,12 +9,13 @@
 //!   the brokers' ledger ───────────────────▶             └─▶ acknowledged   looks for the ledger's records
 //! ```
 //!
-//! It locks nothing and writes nothing. It reads in an order in which no concurrent change looks like a broken
+//! The check locks nothing and writes nothing. It reads in an order in which no concurrent change looks like a broken
 //! invariant. Read on: `snapshot`, then `partitions`.
 
 mod acknowledged;
 mod broker_dirs;
 mod data;
+mod earlier_records;
 mod entry;
 mod history;
 mod losses;
@@ -33,6 +34,7 @@ use kraft_base::ledger::{Ledger, ledger_dir};
 use kraft_model::Offset;
 use kraft_storage::Depth;
 
+pub use earlier_records::begin_ledger;
 pub use history::{Decision, history};
 pub use losses::Loss;
 use patience::Patience;

@@ -90,6 +90,18 @@ impl Ledger {
         Ok(ledger)
     }
 
+    /// Creates a ledger's directory with these entries. After an interruption there is no such directory. Waits for the disk.
+    ///
+    /// # Errors
+    /// If it cannot be written.
+    pub fn create(&self, dir: &Path) -> io::Result<()> {
+        let draft = dir.with_extension("new");
+        fs::create_dir_all(&draft)?;
+        replace_file(&draft.join("earlier"), &self.encode())?;
+        fs::rename(&draft, dir)?;
+        sync_parent(dir)
+    }
+
     /// The records that this partition must have.
     pub fn owed(&self, id: TopicPartition) -> Spans {
         self.accounts.get(&id).map(Account::owed).unwrap_or_default()
