@@ -2,36 +2,29 @@
 
 use std::collections::BTreeMap;
 
+use kraft_model::Offset;
 use kraft_model::raft::CommitPoint;
-use kraft_model::{Offset, ReplicaKey};
 
 use super::entry::Entries;
-use super::snapshot::{Known, NodeMetadata, voters};
 
-/// The voters' logs show what is committed only if they have lost nothing, so a majority must have each node's commit point.
-pub(super) fn settled(
-    nodes: &[NodeMetadata],
-    controllers: &[ReplicaKey],
+/// `logs` are those of the `voters` that could be read. They show what is committed only if they have lost nothing, so a
+/// majority must have each node's commit point. An error says why the end is unknown.
+pub(super) fn committed_end(
+    logs: &[&Entries],
+    voters: usize,
     commit_points: &BTreeMap<i32, CommitPoint>,
-) -> Known {
-    let voters = voters(nodes, controllers, Offset(i64::MAX));
-    let logs = nodes.iter().map(|node| (node.quorum.key, &node.quorum.entries));
-    let of_voters: Vec<&Entries> =
-        logs.filter(|(key, _)| voters.contains(key)).map(|(_, entries)| entries).collect();
-    let Some(end) = settled_end(&of_voters, voters.len()).filter(|end| *end > Offset::ZERO) else {
-        return Known::Unknown(
-            "this directory lacks the logs of a majority of the voters".to_owned(),
-        );
+) -> Result<Offset, String> {
+    let Some(end) = settled_end(logs, voters).filter(|end| *end > Offset::ZERO) else {
+        return Err("this directory lacks the logs of a majority of the voters".to_owned());
     };
-    let is_kept = |point: &CommitPoint| {
-        of_voters.iter().filter(|log| has_batch(log, point)).count() > voters.len() / 2
-    };
+    let is_kept =
+        |point: &CommitPoint| logs.iter().filter(|log| has_batch(log, point)).count() > voters / 2;
     match commit_points.iter().find(|(_, point)| !is_kept(point)) {
-        Some((node, point)) => Known::Unknown(format!(
+        Some((node, point)) => Err(format!(
             "node {node} has replayed the metadata up to offset {}, and the logs of most voters lack it",
             point.base
         )),
-        None => Known::Settled(end),
+        None => Ok(end),
     }
 }
 

@@ -20,7 +20,7 @@ use kraft_storage::{
 };
 
 use super::entry::Entries;
-use super::settled::settled;
+use super::settled::committed_end;
 use crate::cluster::{Cluster, Node, SupervisorState};
 use crate::configuration::directories;
 
@@ -288,11 +288,7 @@ impl ClusterSnapshot {
     }
 }
 
-pub(super) fn voters(
-    nodes: &[NodeMetadata],
-    controllers: &[ReplicaKey],
-    end: Offset,
-) -> Vec<ReplicaKey> {
+fn voters(nodes: &[NodeMetadata], controllers: &[ReplicaKey], end: Offset) -> Vec<ReplicaKey> {
     let latest = nodes.iter().max_by_key(|node| rank(&node.quorum.entries));
     latest.and_then(|node| node.log.voters_below(end)).unwrap_or_else(|| controllers.to_vec())
 }
@@ -300,6 +296,19 @@ pub(super) fn voters(
 /// As voters compare logs: the last epoch, then the end.
 fn rank(entries: &Entries) -> (i32, Offset) {
     (entries.all().last().map_or(0, |last| last.epoch), entries.end())
+}
+
+fn settled(
+    nodes: &[NodeMetadata],
+    controllers: &[ReplicaKey],
+    commit_points: &BTreeMap<i32, CommitPoint>,
+) -> Known {
+    let voters = voters(nodes, controllers, Offset(i64::MAX));
+    let logs = nodes.iter().map(|node| (node.quorum.key, &node.quorum.entries));
+    let of_voters: Vec<&Entries> =
+        logs.filter(|(key, _)| voters.contains(key)).map(|(_, entries)| entries).collect();
+    committed_end(&of_voters, voters.len(), commit_points)
+        .map_or_else(Known::Unknown, Known::Settled)
 }
 
 #[cfg(test)]
