@@ -102,4 +102,6 @@ pub use state_files::durable::{read_if_there, replace_file, sync_parent};
 pub use state_files::level::{raise_level, read_level};
 pub use state_files::topic_file::read_topic;
 pub(crate) use state_files::truncation_notes::DeleteTruncationNotes;
-pub use view::{BatchView, DataView, Depth, MetadataBatch, MetadataView, Stop, find_replica};
+pub use view::{
+    BatchView, DataView, Depth, MetadataBatch, MetadataView, Stop, find_replica, read_noted_start,
+};

@@ -259,6 +259,8 @@ fn a_new_ledger_owes_the_records_that_the_cluster_has_already() {
     let kafka = single();
     produce(&kafka, "t", 30);
     kafka.run("topics trim t --before 12 --yes");
+    // No checkpoint has the new start yet.
+    kafka.run("kill 1 --stay-down");
     kafka.run("down");
     fs::remove_dir_all(kafka.0.cluster_dir().join("acknowledged")).expect("the directory is ours");
     kafka.run("up --detach");

@@ -3,15 +3,17 @@
 //! Nobody knows which of these records were acknowledged. So the ledger owes those that every replica in the ISR and the ELR
 //! has: no clean election loses them.
 
+use std::collections::BTreeMap;
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use kraft_base::ledger::{Entry, Fact, Ledger, Span, Spans, ledger_dir};
 use kraft_model::metadata::Image;
-use kraft_model::{NodeId, Offset, TopicPartition};
+use kraft_model::{NodeId, Offset};
 use kraft_output::{Context, Failure, warn};
 use kraft_storage::{
     Checkpoint, DataView, Depth, METADATA_LOG, PartitionOffsets, StorageError, find_replica,
+    read_noted_start,
 };
 
 use super::partitions::image;
@@ -64,16 +66,21 @@ fn ledger_of(image: &Image, directories: &[LogDirectory]) -> Result<Ledger, Stor
     for (id, partition) in image.partitions() {
         let Some(topic) = image.topic(id.topic) else { continue };
         let key = (topic.name.to_string(), id.partition);
-        // A first segment can have records that a leader has deleted.
-        let starts = directories.iter().filter_map(|directory| directory.log_starts.get(&key));
-        let start = starts.max().copied().unwrap_or(Offset::ZERO);
+        // A first segment can have records that were deleted on purpose.
+        let (mut logs, mut start) = (BTreeMap::new(), Offset::ZERO);
+        for directory in directories {
+            if let Some(log) = find_replica(&directory.path, &topic.name, id.topic, id.partition)? {
+                let checkpointed = directory.log_starts.get(&key).copied();
+                start = start.max(checkpointed.max(read_noted_start(&log)?).unwrap_or_default());
+                logs.insert(directory.broker, log);
+            }
+        }
         let mut of_replicas = Vec::new();
         for replica in partition.isr.iter().chain(partition.elr.iter()) {
-            let mut records = Spans::default();
-            for directory in directories.iter().filter(|directory| directory.broker == *replica) {
-                records.extend(directory.records(&topic.name, id, start)?.iter().copied());
-            }
-            of_replicas.push(records);
+            of_replicas.push(match logs.get(replica) {
+                Some(log) => records_from(start, log)?,
+                None => Spans::default(),
+            });
         }
         let common = of_replicas.into_iter().reduce(|common, records| common.within(&records));
         for &span in common.unwrap_or_default().iter() {
@@ -83,23 +90,13 @@ fn ledger_of(image: &Image, directories: &[LogDirectory]) -> Result<Ledger, Stor
     Ok(ledger)
 }
 
-impl LogDirectory {
-    /// A log's records from `start` on, up to its end or to its first damaged batch.
-    fn records(
-        &self,
-        topic: &str,
-        id: TopicPartition,
-        start: Offset,
-    ) -> Result<Spans, StorageError> {
-        let mut records = Spans::default();
-        if let Some(path) = find_replica(&self.path, topic, id.topic, id.partition)? {
-            DataView::open(&path, Depth::Checksums)?.visit_below(Offset(i64::MAX), |batch| {
-                if !batch.is_hole() && !batch.is_gap() {
-                    records
-                        .add(Span::new(batch.leader_epoch.0, batch.base.max(start)..batch.end()));
-                }
-            })?;
+/// Reads a log up to its end, or to its first damaged batch.
+fn records_from(start: Offset, log: &Path) -> Result<Spans, StorageError> {
+    let mut records = Spans::default();
+    DataView::open(log, Depth::Checksums)?.visit_below(Offset(i64::MAX), |batch| {
+        if !batch.is_hole() && !batch.is_gap() {
+            records.add(Span::new(batch.leader_epoch.0, batch.base.max(start)..batch.end()));
         }
-        Ok(records)
-    }
+    })?;
+    Ok(records)
 }
