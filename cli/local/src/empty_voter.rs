@@ -41,12 +41,13 @@ pub(crate) fn wait(config: &NodeConfig, others: &[String]) -> Result<(), Failure
     let name = config.controller_listeners.first();
     let own = config.listeners.iter().find(|it| Some(&it.listener) == name);
     let own = own.ok_or_else(|| Failure::usage("this controller has no controller listener"))?;
-    notice(&format!(
-        "waiting until the voters at {} say that the cluster is new, or have a majority without this one: start them all. \
-         If most have lost their disks, see 'Most controllers are lost' in docs/recovery.md",
-        others.join(", ")
-    ));
     block_on(unless_stopped(async {
+        // Whoever reads this may stop the node at once, so the handlers come first.
+        notice(&format!(
+            "waiting until the voters at {} say that the cluster is new, or have a majority without this one: start them all. \
+             If most have lost their disks, see 'Most controllers are lost' in docs/recovery.md",
+            others.join(", ")
+        ));
         let host = if own.host.is_empty() { "0.0.0.0" } else { &own.host };
         let listener = Socket::bind(host, own.port).and_then(Socket::listen);
         let listener = listener.doing(|| format!("cannot listen on port {}", own.port))?;
