@@ -68,6 +68,8 @@ func (m *member) session() *kgo.GroupTransactSession {
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.RequireStableFetchOffsets(),
 		kgo.HeartbeatInterval(200 * time.Millisecond), kgo.MetadataMinAge(100 * time.Millisecond),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		// By default the pause doubles up to 5 s, also for each connection that a restarted broker has closed.
+		kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }), kgo.RequestRetries(300),
 		kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { m.assignment.Add(1) })}
 	if user := os.Getenv("SASL_USERNAME"); user != "" {
 		options = append(options, kgo.DialTLS(), kgo.SASL(plain.Auth{User: user, Pass: os.Getenv("SASL_PASSWORD")}.AsMechanism()))
