@@ -14,16 +14,23 @@ use crate::requests::acls;
 
 pub(crate) const TOPICS_PER_REQUEST: usize = 5_000;
 
-/// Asks for these samples of the chosen names, and for the names among them that an ACL denies to anybody.
-pub async fn gap_of_hidden(client: &Client, samples: &[&str]) -> Result<Option<Gap>, Failure> {
+/// Asks for these samples of the chosen names, and for the chosen names that an ACL denies to anybody.
+pub async fn gap_of_hidden(
+    client: &Client,
+    samples: &[&str],
+    is_chosen: &dyn Fn(&str) -> bool,
+) -> Result<Option<Gap>, Failure> {
     let failed = || "cannot list the topics".to_owned();
     let beginnings =
         Vec::from_iter(samples.iter().filter_map(|sample| sample.strip_suffix(ANY_TOPIC)));
     let denials = topic_denials(client).await.doing(failed)?;
-    let denied = BTreeSet::from_iter(denials.iter().map(sample_of));
-    let is_chosen = |name: &&str| beginnings.iter().any(|beginning| name.starts_with(beginning));
+    let may_hide = |acl: &&Acl| match acl.on.pattern {
+        PatternType::Literal => is_chosen(&acl.on.name),
+        PatternType::Prefixed => beginnings.iter().any(|it| acl.on.name.starts_with(it)),
+    };
+    let denied = BTreeSet::from_iter(denials.iter().filter(may_hide).map(sample_of));
     let mut names = samples.to_vec();
-    names.extend(denied.iter().map(String::as_str).filter(is_chosen));
+    names.extend(denied.iter().map(String::as_str));
 
     let refusal = ErrorCode::TopicAuthorizationFailed.code();
     for some in names.chunks(TOPICS_PER_REQUEST) {

@@ -126,8 +126,6 @@ pub fn apply(args: &ApplyArgs) -> Result<(), Failure> {
         let doubts = Doubts::of(&wanted, &present, &surroundings, &difference.steps);
         doubts.print();
         let run = Run::new(&client, &system, &wanted, &args.delete, &difference.steps);
-        let require_all_listed =
-            || args.waivers.require(present.unlisted.clone(), "topics may be left to delete");
         let result = match difference.steps.len() {
             _ if args.check => {
                 let is_known =
@@ -137,16 +135,19 @@ pub fn apply(args: &ApplyArgs) -> Result<(), Failure> {
                     .judge(difference.steps.iter().any(is_known), present.gaps(&wanted));
                 judgement.conclude("cannot compare the file with the cluster")
             }
-            0 => require_all_listed(),
-            _ => carry_out(args, &client, &wanted, &run, &doubts)
-                .await
-                .and_then(|()| require_all_listed()),
+            0 => Ok(()),
+            _ => carry_out(args, &client, &wanted, &run, &doubts).await,
         };
+        let unlisted = present.unlisted.clone().filter(|_| result.is_ok() && !args.check);
+        let all_listed = args.waivers.require(unlisted, "topics may be left to delete");
         let outcomes = run.outcomes();
         let shown = args.output.answer(&json_of(&difference, &outcomes), |_| {
+            if outcomes.is_empty() && (result.is_err() || all_listed.is_err()) {
+                return "no difference is known".to_owned();
+            }
             conclusion(args, &outcomes, result.is_ok())
         });
-        result.and(shown)
+        result.and(all_listed).and(shown)
     })
 }
 
@@ -257,9 +258,7 @@ fn conclusion(args: &ApplyArgs, outcomes: &[(&Step, Outcome)], has_succeeded: bo
         Vec::from_iter(steps.map(|(step, _)| format!("\n  {}", visible(&line_of(step)))))
     };
     let (made, unknown) = (listed(Outcome::Made), listed(Outcome::Unknown));
-    if outcomes.is_empty() && !has_succeeded {
-        "no difference is known".to_owned()
-    } else if outcomes.is_empty() {
+    if outcomes.is_empty() {
         "nothing to change".to_owned()
     } else if args.check {
         format!("{changes} needed")

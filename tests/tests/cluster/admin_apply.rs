@@ -459,6 +459,7 @@ fn what_the_brokers_may_hide_from_a_user_is_a_gap() {
     as_ann(0, "apply k.yaml --delete topics --waive hidden-topics");
     ends(&local, 0, "topics create shop.old");
     ends(&local, 0, "acls allow CN=ann delete --topic shop.old");
+    assert!(as_ann(1, "apply k.yaml --delete topics --yes --dry-run").contains("could be made"));
     let said = as_ann(1, "apply k.yaml --delete topics --yes");
     assert!(said.contains("1 change made") && said.contains("may be left to delete"), "{said}");
     assert!(as_ann(1, r"fixture save saved.tar --topic shop\.a").contains("--waive groups"));
@@ -472,4 +473,5 @@ fn what_the_brokers_may_hide_from_a_user_is_a_gap() {
     assert!(as_ann(1, "apply k.yaml --check --delete topics").contains("'shop.pay*'"));
     ends(&local, 0, "acls deny CN=ann describe --topic shop.b.secret");
     assert!(as_ann(1, r"export --only topics --topics shop\.[ab].*").contains("'shop.b.secret'"));
+    as_ann(0, r"export --only topics --topics shop\.[ab](.*\.v1)?");
 }

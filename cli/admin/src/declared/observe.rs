@@ -60,8 +60,10 @@ impl Observed {
         }
         if deleted.contains(&Part::Topics) {
             let owned = wanted.owns.as_ref().and_then(|owns| owns.topics.as_ref());
-            observed.unlisted =
-                gap_of_hidden(client, &owned.map_or(vec![ANY_TOPIC], Names::samples)).await?;
+            let samples = owned.map_or(vec![ANY_TOPIC], Names::samples);
+            let is_owned =
+                |name: &str| owned.is_none_or(|it| it.contains(name)) && !is_internal(name);
+            observed.unlisted = gap_of_hidden(client, &samples, &is_owned).await?;
         }
         if wanted
             .quotas
@@ -220,7 +222,7 @@ pub async fn export(
         let mut found = topics(client, &is_exported, &mut gaps).await?;
         found.retain(|name, _| is_exported(name));
         let samples = if expression.is_some() { chosen.samples() } else { vec![ANY_TOPIC] };
-        gaps.extend(gap_of_hidden(client, &samples).await?);
+        gaps.extend(gap_of_hidden(client, &samples, &is_exported).await?);
         if expression.is_some() && found.is_empty() {
             gaps.push(Gap::new("topics", "--topics matches the whole name of no topic"));
         }
