@@ -45,7 +45,7 @@ def measure(load: str, has_ledger: bool) -> Cost:
         ledger = directory / "acknowledged"
         shutil.rmtree(ledger)
         if not has_ledger:
-            # Nodes that cannot create the directory run without a ledger.
+            # With a file in its place, `kraft up` begins no ledger.
             ledger.touch()
         with KraftUp(directory=directory) as cluster:
             bench = ["bench", *load.split(), "--replication-factor=3"]

@@ -162,7 +162,10 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
         output::notice(&format!("port {last} is in use, so the schema registry gets another one"));
     }
     if !is_new {
-        block_on(begin_ledger(ClusterRef { dir: &dir, cluster: &cluster }))?;
+        block_on(async {
+            begin_ledger(ClusterRef { dir: &dir, cluster: &cluster }).await;
+            Ok(())
+        })?;
     }
     let (program, restart) = (this_binary()?, !args.no_restart);
     let start =

@@ -23,6 +23,11 @@ fn produce(kafka: &Operator, arguments: &str, count: usize) {
     kafka.0.feed(&command, "key:value\n".repeat(count).as_bytes());
 }
 
+fn start_without_ledger(kafka: &Operator) {
+    fs::remove_dir_all(kafka.0.cluster_dir().join("acknowledged")).expect("the directory is ours");
+    kafka.run("up --detach");
+}
+
 #[track_caller]
 fn assert_ends(output: &Output, code: i32, part: &str) {
     let text = String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).into_owned();
@@ -249,6 +254,7 @@ fn what_cannot_be_checked_is_no_pass() {
     kafka.run("up --detach");
     assert_ends(&kafka.attempt("heal --verify --allow acknowledged-loss"), 1, "is damaged");
     fs::remove_dir_all(ledger).expect("the directory is ours");
+    kafka.run("restart 1");
     assert_ends(&kafka.attempt("status --verify"), 1, "does not exist");
     kafka.run("down");
     assert_ends(&kafka.attempt("status --verify"), 1, "does not exist");
@@ -262,13 +268,24 @@ fn a_new_ledger_owes_the_records_that_the_cluster_has_already() {
     // No checkpoint has the new start yet.
     kafka.run("kill 1 --stay-down");
     kafka.run("down");
-    fs::remove_dir_all(kafka.0.cluster_dir().join("acknowledged")).expect("the directory is ours");
-    kafka.run("up --detach");
+    start_without_ledger(&kafka);
     assert_has(&kafka, 18);
     kafka.run("topics trim t --before 20 --yes");
     assert_has(&kafka, 10);
     kafka.run("kill 1 --lose-disk");
     assert_lost(&kafka, "t/0 has lost offsets 20 to 29");
+}
+
+#[test]
+fn a_new_ledger_is_incomplete_if_damage_hides_records_in_all_replicas() {
+    let kafka = single();
+    kafka.write_thirty();
+    kafka.run("down");
+    kafka.flip(1, "t-0", 1, IN_RECORDS);
+    start_without_ledger(&kafka);
+    kafka.run("kill 1 --lose-disk");
+    let verdict = kafka.attempt("status --verify --allow acknowledged-loss");
+    assert_ends(&verdict, 1, "began with logs that could not be read");
 }
 
 #[test]

@@ -8,6 +8,7 @@ use std::rc::Rc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, mpsc};
 
+use kraft_base::ledger::ledger_dir;
 use kraft_local::cluster::{
     CONTAINERS_LOGIN, Cluster, Node, NodeOrder, NodeState, Ports, ProcessId, Stat, SupervisorLock,
     SupervisorState, keep_out_of_git,
@@ -202,6 +203,7 @@ impl ClusterDir {
         first_node: &Arrival,
     ) -> Result<(ClusterDir, NewCluster), Failure> {
         fs::create_dir(path).doing(cannot_make_cluster)?;
+        fs::create_dir(ledger_dir(path)).doing(cannot_make_cluster)?;
         keep_out_of_git(path);
         let (gate_sender, gate_receiver) = watch::channel(());
         let (life_sender, life_receiver) = mpsc::channel();

@@ -5,6 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use kraft_admin::ids::random_id;
+use kraft_base::ledger::ledger_dir;
 use kraft_output::{Context, Failure};
 use rustix::fs::{FlockOperation, flock};
 
@@ -77,11 +78,13 @@ pub fn create(dir: &Path, new: NewCluster<'_>, ports: &mut Ports) -> Result<Clus
         make_node(&dir, &cluster, node, &[settings, rack.as_slice()].concat(), &voters)
     };
     let certificates = if secure { make_credentials(&dir, &cluster) } else { Ok(()) };
-    let made = certificates.and_then(|()| cluster.nodes.iter().try_for_each(make));
+    let made = certificates
+        .and_then(|()| cluster.nodes.iter().try_for_each(make))
+        .and_then(|()| make_empty_ledger(&dir));
     if let Err(failure) = made {
         // The directory was empty. The next attempt must find it so.
         let nodes = cluster.nodes.iter().map(|node| node.dir(&dir));
-        let nodes = nodes.chain([secure::dir(&dir)]);
+        let nodes = nodes.chain([secure::dir(&dir), ledger_dir(&dir)]);
         nodes.for_each(|dir| drop(std::fs::remove_dir_all(dir)));
         return Err(failure);
     }
@@ -91,6 +94,11 @@ pub fn create(dir: &Path, new: NewCluster<'_>, ports: &mut Ports) -> Result<Clus
         cluster.access = secure::access(&dir)?;
     }
     Ok(cluster)
+}
+
+fn make_empty_ledger(dir: &Path) -> Result<(), Failure> {
+    let ledger = ledger_dir(dir);
+    std::fs::create_dir(&ledger).doing(|| format!("cannot create {}", ledger.display()))
 }
 
 /// Passwords, and certificates for the names by which clients reach this machine.

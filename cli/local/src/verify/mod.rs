@@ -71,7 +71,7 @@ fn read_ledger(local: ClusterRef<'_>, report: &mut Report) -> Ledger {
         Ok(ledger) => {
             report.acknowledged.records = Some(0);
             if ledger.is_incomplete {
-                let why = "is damaged, or a broker could not write to it, or a power failure may have taken its last entries together with their records; to begin a new ledger, delete it while the cluster is down";
+                let why = "is damaged, or began with logs that could not be read, or a broker could not write to it, or a power failure may have taken its last entries together with their records; to begin a new ledger, delete it while the cluster is down";
                 report.cannot_check(report::LEDGER, format!("{} {why}", dir.display()));
             }
             return ledger;

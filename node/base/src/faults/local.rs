@@ -12,15 +12,10 @@ use crate::ledger::ledger_dir;
 use crate::tap::{TapKind, Taps};
 
 /// The ledger is beside the directory of the faults, which ends with each run. Simulated nodes have none.
-pub(super) fn make_ledger_dir(faults: &Path) -> Option<PathBuf> {
-    let dir = ledger_dir(faults.parent().filter(|_| !kraft_platform::is_replaced())?);
-    match std::fs::create_dir(&dir) {
-        Err(error) if !dir.is_dir() => {
-            tracing::warn!(%error, dir = %dir.display(), "acknowledgements cannot be noted for --verify");
-            None
-        }
-        _ => Some(dir),
-    }
+/// A node never begins one, because it would lack the records from before the node's start.
+pub(super) fn find_ledger_dir(faults: &Path) -> Option<PathBuf> {
+    let cluster = faults.parent().filter(|_| !kraft_platform::is_replaced())?;
+    Some(ledger_dir(cluster)).filter(|dir| dir.is_dir())
 }
 
 impl Faults {

@@ -111,7 +111,7 @@ impl Faults {
             is_active: AtomicBool::new(false),
             state: Mutex::default(),
             taps: Taps::new(me.0),
-            ledger_dir: local::make_ledger_dir(dir),
+            ledger_dir: local::find_ledger_dir(dir),
             skipped_ms: AtomicI64::new(0),
             maintenance: watch::Sender::new(None),
         });
