@@ -9,7 +9,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use kraft_base::ledger::{Entry, Fact, Ledger, Span, Spans, ledger_dir};
-use kraft_model::metadata::Image;
+use kraft_model::metadata::{Image, Partition};
 use kraft_model::{NodeId, Offset};
 use kraft_output::warn;
 use kraft_storage::{
@@ -94,9 +94,8 @@ fn ledger_of(image: &Image, directories: &[LogDirectory]) -> Result<Ledger, Stor
                 logs.insert(directory.broker, log);
             }
         }
-        let electable = partition.isr.iter().chain(partition.elr.iter());
-        let readings =
-            electable.filter_map(|replica| logs.get(replica)).map(|log| read_from(start, log));
+        let found = candidates(partition).filter_map(|replica| logs.get(replica));
+        let readings = found.map(|log| read_from(start, log));
         let readings: Vec<Reading> = readings.collect::<Result<_, _>>()?;
         ledger.is_incomplete |= !logs.is_empty() && readings.iter().all(|it| it.is_partial);
         for &span in owed(&readings).iter() {
@@ -104,6 +103,13 @@ fn ledger_of(image: &Image, directories: &[LogDirectory]) -> Result<Ledger, Stor
         }
     }
     Ok(ledger)
+}
+
+/// D2: without an eligible replica, a log is elected that is at least as long as the last leader's.
+fn candidates(partition: &Partition) -> impl Iterator<Item = &NodeId> {
+    let is_without_eligible = partition.isr.is_empty() && partition.elr.is_empty();
+    let others = if is_without_eligible { &partition.last_known_elr } else { &partition.elr };
+    partition.isr.iter().chain(others.iter())
 }
 
 /// The records that one of these replicas has, without those that another one has never got.
