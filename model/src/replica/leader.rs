@@ -232,6 +232,13 @@ impl<R: Rules> Replica<R> {
         }
     }
 
+    /// L2: the high watermark cannot pass unflushed records, and no append may come that asks for their flush.
+    pub(super) fn flush_earlier_records<L: DataLog>(&self, log: &L, fx: &mut Effects) {
+        if self.is_leader() && self.own_end(log) < log.end() {
+            fx.push(Effect::Flush);
+        }
+    }
+
     /// The leader's log was flushed.
     pub(super) fn on_flushed<L: DataLog>(&mut self, log: &mut L, fx: &mut Effects) {
         if self.is_leader() {

@@ -182,7 +182,8 @@ impl<R: Rules> Replica<R> {
     }
 
     fn on_view<L: DataLog>(&mut self, log: &mut L, view: View, fx: &mut Effects) {
-        let before = self.view.partition;
+        let (before, flushed_each_append) =
+            (self.view.partition, self.is_leader() && self.view.flush_before_ack);
         let late = view.partition.leader_epoch < before.leader_epoch
             || view.partition.partition_epoch < before.partition_epoch;
         self.view = View { partition: if late { before } else { view.partition }, ..view };
@@ -201,6 +202,9 @@ impl<R: Rules> Replica<R> {
                 self.fetch_after_flush(log, fx);
             }
             (Some(leader), _) => self.follow(log, leader, fx),
+        }
+        if !flushed_each_append {
+            self.flush_earlier_records(log, fx);
         }
     }
 

@@ -193,6 +193,22 @@ fn with_flush_before_ack_nothing_is_acknowledged_until_the_leader_has_flushed() 
 }
 
 #[test]
+fn a_leader_flushes_the_records_that_it_has_got_without_a_flush() {
+    let flushing = View { flush_before_ack: true, ..view(0, 1, 1, &[0, 1, 2]) };
+    let mut elected = Bench::new(0).holding(&[0]);
+    assert!(elected.sees(flushing).contains(&Effect::Flush));
+    assert!(!elected.sees(flushing).contains(&Effect::Flush), "it has asked already");
+
+    let mut reconfigured = Bench::leader();
+    reconfigured.append(1, Acks::All);
+    assert!(reconfigured.sees(flushing).contains(&Effect::Flush));
+
+    let mut whole = Bench::new(0).holding(&[0]);
+    whole.log.flush();
+    assert!(!whole.sees(flushing).contains(&Effect::Flush));
+}
+
+#[test]
 fn a_fetch_with_a_wrong_epoch_position_or_registration_is_refused() {
     let mut leader = Bench::new(0).holding(&[1, 1]);
     let not_leader = outcome(&leader.step(Event::Fetch(fetch(1, 1, 0, 1))));
