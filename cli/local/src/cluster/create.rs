@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::thread;
 
 use kraft_admin::ids::random_id;
 use kraft_base::ledger::ledger_dir;
@@ -71,15 +72,9 @@ pub fn create(dir: &Path, new: NewCluster<'_>, ports: &mut Ports) -> Result<Clus
             node.login_port = ports.take(ports::login_base(port), 1, false)?.pop();
         }
     }
-    let mut racks = racks.iter().cycle().map(|rack| (RACK.to_owned(), rack.clone()));
-    let make = |node: &Node| {
-        let rack = node.broker_port.and_then(|_| racks.next());
-        let voters = if node.controller_port.is_some() { cluster.voters()? } else { Vec::new() };
-        make_node(&dir, &cluster, node, &[settings, rack.as_slice()].concat(), &voters)
-    };
     let certificates = if secure { make_credentials(&dir, &cluster) } else { Ok(()) };
     let made = certificates
-        .and_then(|()| cluster.nodes.iter().try_for_each(make))
+        .and_then(|()| make_nodes(&dir, &cluster, settings, racks))
         .and_then(|()| make_empty_ledger(&dir));
     if let Err(failure) = made {
         // The directory was empty. The next attempt must find it so.
@@ -94,6 +89,26 @@ pub fn create(dir: &Path, new: NewCluster<'_>, ports: &mut Ports) -> Result<Clus
         cluster.access = secure::access(&dir)?;
     }
     Ok(cluster)
+}
+
+/// Each node has a thread, because most of the time goes into waiting for its syncs.
+fn make_nodes(
+    dir: &Path,
+    cluster: &Cluster,
+    settings: &[(String, String)],
+    racks: &[String],
+) -> Result<(), Failure> {
+    let voters = cluster.voters()?;
+    let mut racks = racks.iter().cycle().map(|rack| (RACK.to_owned(), rack.clone()));
+    thread::scope(|scope| {
+        let threads = Vec::from_iter(cluster.nodes.iter().map(|node| {
+            let rack = node.broker_port.and_then(|_| racks.next());
+            let settings = [settings, rack.as_slice()].concat();
+            let voters = if node.controller_port.is_some() { &voters[..] } else { &[] };
+            scope.spawn(move || make_node(dir, cluster, node, &settings, voters))
+        }));
+        threads.into_iter().try_for_each(|thread| thread.join().expect("no panic"))
+    })
 }
 
 fn make_empty_ledger(dir: &Path) -> Result<(), Failure> {
