@@ -7,7 +7,7 @@
 //!                          └─ write ──▶ file
 //! ```
 //!
-//! Only `observe`, `check`, `make` and `moves` talk to the cluster. `difference`, `boundary`,
+//! Only `observe`, `export`, `check`, `make` and `moves` talk to the cluster. `difference`, `boundary`,
 //! `doubts` and `lockout` decide without it. `fit` adapts production's file to a cluster for tests.
 
 mod boundary;
@@ -16,6 +16,7 @@ mod check;
 mod declaration;
 mod difference;
 mod doubts;
+mod export;
 mod fit;
 mod lockout;
 mod make;
@@ -31,7 +32,8 @@ pub use change::{Change, Step};
 pub use declaration::{Declaration, Part, is_internal};
 pub use difference::{Difference, Kept};
 pub use doubts::Doubts;
+pub use export::{Exported, export};
 pub use fit::apply_to_local;
 pub use make::{Outcome, Run};
 pub use moves::NewFactor;
-pub use observe::{Exported, Observed, Surroundings, export};
+pub use observe::{Observed, Surroundings};
