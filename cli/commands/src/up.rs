@@ -162,10 +162,7 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
         output::notice(&format!("port {last} is in use, so the schema registry gets another one"));
     }
     if !is_new {
-        block_on(async {
-            begin_ledger(ClusterRef { dir: &dir, cluster: &cluster }).await;
-            Ok(())
-        })?;
+        begin_ledger(ClusterRef { dir: &dir, cluster: &cluster });
     }
     let (program, restart) = (this_binary()?, !args.no_restart);
     let start =

@@ -9,8 +9,11 @@ use kraft_tests::local::Local;
 use kraft_tests::wire::Connection;
 use serde_json::{Value, json};
 
+use crate::compose::project;
 use crate::damage::operator::{IN_RECORDS, Operator};
 
+/// The last byte of a batch's base offset.
+const IN_BASE_OFFSET: usize = 7;
 const PAGE_CACHE: [&str; 2] = ["--set", "log.flush=page-cache"];
 
 /// One node with the topic `t`, whose records a power failure loses.
@@ -277,15 +280,44 @@ fn a_new_ledger_owes_the_records_that_the_cluster_has_already() {
 }
 
 #[test]
-fn a_new_ledger_is_incomplete_if_damage_hides_records_in_all_replicas() {
+fn a_new_ledger_is_incomplete_if_damage_hides_records() {
     let kafka = single();
     kafka.write_thirty();
     kafka.run("down");
-    kafka.flip(1, "t-0", 1, IN_RECORDS);
+    kafka.flip(1, "t-0", 1, IN_BASE_OFFSET);
     start_without_ledger(&kafka);
     kafka.run("kill 1 --lose-disk");
     let verdict = kafka.attempt("status --verify --allow acknowledged-loss");
     assert_ends(&verdict, 1, "began with logs that could not be read");
+}
+
+#[test]
+fn a_new_ledger_is_incomplete_if_records_are_only_in_the_journal() {
+    let kafka = Operator::up("--controllers 1 --brokers 1 --topic t:1");
+    produce(&kafka, "t", 10);
+    kafka.run("kill 2 --power-failure --stay-down");
+    kafka.run("down");
+    start_without_ledger(&kafka);
+    assert_ends(&kafka.attempt("status --verify"), 1, "began with logs that could not be read");
+    kafka.run("down");
+    start_without_ledger(&kafka);
+    assert_has(&kafka, 10);
+}
+
+#[test]
+fn the_ledger_of_a_compose_project_owes_the_records_in_its_volume() {
+    let kafka = Operator(project(
+        "services: {kafka: {image: apache/kafka, volumes: ['data:/tmp/kraft-combined-logs']}}\nvolumes: {data: {}}",
+    ));
+    kafka.run("compose up --wait");
+    kafka.run("topics create t --partitions 1");
+    produce(&kafka, "t", 10);
+    kafka.run("compose down");
+    kafka.run("compose up --wait");
+    assert_has(&kafka, 10);
+    kafka.run("kill 1 --lose-disk");
+    assert_lost(&kafka, "t/0 has lost offsets 0 to 9");
+    kafka.run("compose down --volumes");
 }
 
 #[test]

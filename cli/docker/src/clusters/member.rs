@@ -1,6 +1,7 @@
 //! What the engine knows of one node, and the directory that the nodes of one cluster share.
 
-use std::cell::{Cell, OnceCell};
+use std::cell::{Cell, OnceCell, RefCell};
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -14,6 +15,7 @@ use kraft_local::cluster::{
     SupervisorState, keep_out_of_git,
 };
 use kraft_local::stored;
+use kraft_local::verify::EarlierRecords;
 use kraft_output::{Context, Failure};
 use tokio::sync::watch;
 
@@ -97,6 +99,7 @@ impl Member {
         let log = File::create(node.log(&cluster.path))?;
         tasks.push(Task::spawn(copy_log(Rc::clone(container), log)));
         if arrival.is_broker {
+            cluster.note_earlier_records(arrival)?;
             container.gate.replace(cluster.gate.clone());
         }
         Ok(Member {
@@ -193,6 +196,10 @@ pub(super) struct ClusterDir {
     _life: mpsc::Sender<()>,
     /// The count behind [`NewCluster::most_brokers`].
     most_brokers: Arc<AtomicUsize>,
+    /// What the brokers' volumes had before this cluster's ledger began.
+    earlier_records: RefCell<EarlierRecords>,
+    /// The brokers that have been members. The ledger knows what they have acknowledged since.
+    known_brokers: RefCell<BTreeSet<i32>>,
     /// This lock shows other commands that the cluster has a supervisor.
     pub lock: SupervisorLock,
 }
@@ -215,6 +222,8 @@ impl ClusterDir {
             gate: gate_receiver,
             _life: life_sender,
             most_brokers: Arc::default(),
+            earlier_records: RefCell::default(),
+            known_brokers: RefCell::default(),
             lock: SupervisorLock::take(path)?,
         };
         let cluster = NewCluster {
@@ -225,6 +234,16 @@ impl ClusterDir {
             most_brokers: Arc::clone(&dir.most_brokers),
         };
         Ok((dir, cluster))
+    }
+
+    /// Adds the records in a broker's volume to the ledger, before its first start in this cluster.
+    fn note_earlier_records(&self, broker: &Arrival) -> io::Result<()> {
+        if self.lock.is_lost() || self.known_brokers.borrow().contains(&broker.node_id) {
+            return Ok(());
+        }
+        self.earlier_records.borrow_mut().add_broker(&broker.data_dir, &ledger_dir(&self.path))?;
+        self.known_brokers.borrow_mut().insert(broker.node_id);
+        Ok(())
     }
 
     /// Makes up the login of kraft's commands, and leaves it in a file that only this user can read.

@@ -1,162 +1,227 @@
-//! Begins the ledger of a cluster that has records already, because an older kraft ran it or its ledger was deleted.
+//! Begins the ledger of a cluster that has records already: an older kraft ran it, its ledger was deleted, or its containers
+//! have volumes.
 //!
-//! Nobody knows which of these records were acknowledged. So the ledger owes those that every replica in the ISR and the ELR
-//! has: no clean election loses them. A replica whose log is damaged or gone counts as having what the others have.
+//! Nobody knows which of these records were acknowledged. The ledger owes those that no clean election loses: the committed
+//! ones, below a checkpointed high watermark, and those that every log has. If the logs have others, it is incomplete.
 
 use std::collections::BTreeMap;
-use std::fs::{self, DirEntry};
-use std::io::ErrorKind;
-use std::path::{Path, PathBuf};
+use std::io::{self, ErrorKind};
+use std::path::Path;
 
 use kraft_base::ledger::{Entry, Fact, Ledger, Span, Spans, ledger_dir};
-use kraft_model::metadata::{Image, Partition};
-use kraft_model::{NodeId, Offset};
+use kraft_model::{Offset, TopicPartition};
 use kraft_output::warn;
 use kraft_storage::{
-    Checkpoint, DataView, Depth, METADATA_LOG, PartitionOffsets, StorageError, find_replica,
-    read_noted_start,
+    Checkpoint, DataView, Depth, METADATA_LOG, StorageError, has_lost_nothing, is_intact,
+    read_high_watermarks, read_noted_start, read_topic,
 };
 
-use super::partitions::image;
-use super::snapshot::{ClusterRef, dirs, snapshot_at_once};
+use super::snapshot::{ClusterRef, dirs};
 
-/// One of a broker's `log.dirs`.
-struct LogDirectory {
-    broker: NodeId,
-    path: PathBuf,
-    log_starts: PartitionOffsets,
+/// What the brokers' logs had before the first start with this ledger.
+#[derive(Default)]
+pub struct EarlierRecords {
+    partitions: BTreeMap<TopicPartition, Vec<Replica>>,
+    /// Why some records could not be read.
+    unread: Option<String>,
 }
 
-/// What could be read of one replica's log.
+/// One replica's log.
 #[derive(Default)]
-struct Reading {
+struct Replica {
+    /// A first segment can have records below this, which were deleted on purpose.
+    start: Offset,
+    /// It can be older than the last acknowledgements, if the broker was killed.
+    high_watermark: Offset,
     records: Spans,
-    /// The replica has had these, and a repair fetches them from the others (D9).
-    holes: Spans,
-    /// A damaged batch hides the rest of the log.
-    is_partial: bool,
+    /// Also the gaps of compaction, and the holes that a repair fills from other replicas (D9).
+    batches: Spans,
 }
 
 /// Does nothing if the cluster has a ledger. No node may run.
-///
-/// If the logs cannot be read, or the ledger cannot be written, `--verify` has a gap.
-pub async fn begin_ledger(local: ClusterRef<'_>) {
+pub fn begin_ledger(local: ClusterRef<'_>) {
     let dir = ledger_dir(local.dir);
     if dir.exists() {
         return;
     }
-    let read = if may_have_logs(local) { read_records(local).await } else { Ok(Ledger::default()) };
-    let ledger = read.unwrap_or_else(|why| {
-        // Still true: `up` promises that the nodes run, and they may repair what could not be read.
-        warn(format!("--verify cannot check the records from before this start: {why}"));
-        Ledger { is_incomplete: true, ..Ledger::default() }
-    });
+    let mut earlier = EarlierRecords::default();
+    for node in local.cluster.brokers() {
+        match dirs(local, node) {
+            Ok(dirs) => dirs.log_dirs.iter().for_each(|log_dir| earlier.read(log_dir)),
+            Err(why) => earlier.unread = Some(why),
+        }
+    }
+    let ledger = earlier.ledger();
+    if ledger.is_incomplete {
+        let why = earlier.unread.as_deref().unwrap_or("the replicas differ in their last records");
+        // Still true: `up` promises that the nodes run, and `--verify` has a gap.
+        warn(format!("--verify cannot check all records from before this start: {why}"));
+    }
     if let Err(error) = ledger.create(&dir) {
-        // Still true: the nodes run without a ledger.
+        // Still true: the nodes run without a ledger, and `--verify` has a gap.
         warn(format!("--verify cannot check records: cannot create {}: {error}", dir.display()));
     }
 }
 
-/// The first start of a cluster may have failed before any node ran.
-fn may_have_logs(local: ClusterRef<'_>) -> bool {
-    let is_log = |entry: DirEntry| entry.path().is_dir() && entry.file_name() != METADATA_LOG;
-    let may_have_logs = |path: &PathBuf| match fs::read_dir(path) {
-        Ok(mut entries) => entries.any(|entry| entry.map_or(true, is_log)),
-        Err(error) => error.kind() != ErrorKind::NotFound,
-    };
-    let mut configured = local.cluster.brokers().map(|node| dirs(local, node));
-    configured.any(|found| found.map_or(true, |found| found.log_dirs.iter().any(may_have_logs)))
-}
+impl EarlierRecords {
+    /// Adds the logs of a broker that is about to start to the ledger in `ledger_dir`, which other brokers may be using.
+    ///
+    /// # Errors
+    /// If the ledger cannot be written.
+    pub fn add_broker(&mut self, log_dir: &Path, ledger_dir: &Path) -> io::Result<()> {
+        self.read(log_dir);
+        if self.partitions.is_empty() && self.unread.is_none() {
+            return Ok(());
+        }
+        self.ledger().write_as_beginning(ledger_dir)
+    }
 
-async fn read_records(local: ClusterRef<'_>) -> Result<Ledger, String> {
-    let snapshot = snapshot_at_once(local).await.map_err(|why| why.reason().to_owned())?;
-    let mut directories = Vec::new();
-    for node in local.cluster.brokers() {
-        for path in dirs(local, node)?.log_dirs {
-            let log_starts = Checkpoint::LogStart.read(&path).map_err(|why| why.to_string())?;
-            directories.push(LogDirectory { broker: NodeId(node.id), path, log_starts });
+    fn read(&mut self, log_dir: &Path) {
+        if let Err(why) = self.read_logs(log_dir) {
+            self.unread = Some(format!("{}: {why}", log_dir.display()));
         }
     }
-    ledger_of(&image(&snapshot)?, &directories).map_err(|why| why.to_string())
-}
 
-fn ledger_of(image: &Image, directories: &[LogDirectory]) -> Result<Ledger, StorageError> {
-    let mut ledger = Ledger::default();
-    for (id, partition) in image.partitions() {
-        let Some(topic) = image.topic(id.topic) else { continue };
-        let key = (topic.name.to_string(), id.partition);
-        // A first segment can have records that were deleted on purpose.
-        let (mut logs, mut start) = (BTreeMap::new(), Offset::ZERO);
-        for directory in directories {
-            if let Some(log) = find_replica(&directory.path, &topic.name, id.topic, id.partition)? {
-                let checkpointed = directory.log_starts.get(&key).copied();
-                start = start.max(checkpointed.max(read_noted_start(&log)?).unwrap_or_default());
-                logs.insert(directory.broker, log);
+    fn read_logs(&mut self, log_dir: &Path) -> Result<(), Box<dyn std::error::Error>> {
+        let entries = match log_dir.read_dir() {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
+            entries => entries?,
+        };
+        if !is_intact(log_dir)? && has_lost_nothing(log_dir)? {
+            let why = "after a power failure its last records are only in the journal";
+            self.unread = Some(format!("{}: {why}", log_dir.display()));
+        }
+        let starts = Checkpoint::LogStart.read(log_dir)?;
+        let high_watermarks = read_high_watermarks(log_dir)?;
+        for entry in entries {
+            let log = entry?.path();
+            let Some(key @ (_, partition)) = &partition_of(&log) else { continue };
+            let Some(topic) = read_topic(&log)? else {
+                self.unread = Some(format!("{} has no topic id", log.display()));
+                continue;
+            };
+            let replica = Replica {
+                start: starts.get(key).copied().max(read_noted_start(&log)?).unwrap_or_default(),
+                high_watermark: high_watermarks.get(key).copied().unwrap_or_default(),
+                ..self.read_batches(&log)?
+            };
+            let id = TopicPartition { topic, partition: *partition };
+            self.partitions.entry(id).or_default().push(replica);
+        }
+        Ok(())
+    }
+
+    fn read_batches(&mut self, log: &Path) -> Result<Replica, StorageError> {
+        let (mut view, mut replica) = (DataView::open(log, Depth::Headers)?, Replica::default());
+        view.visit_below(Offset(i64::MAX), |batch| {
+            let span = Span::new(batch.leader_epoch.0, batch.base..batch.end());
+            replica.batches.add(span);
+            if !batch.is_hole() && !batch.is_gap() {
+                replica.records.add(span);
             }
+        })?;
+        if let Some(stop) = view.stop().filter(|stop| stop.is_damage) {
+            self.unread = Some(stop.to_string());
         }
-        let found = candidates(partition).filter_map(|replica| logs.get(replica));
-        let readings = found.map(|log| read_from(start, log));
-        let readings: Vec<Reading> = readings.collect::<Result<_, _>>()?;
-        ledger.is_incomplete |= !logs.is_empty() && readings.iter().all(|it| it.is_partial);
-        for &span in owed(&readings).iter() {
-            ledger.add(Entry { id, fact: Fact::Acknowledged, span });
-        }
+        Ok(replica)
     }
-    Ok(ledger)
-}
 
-/// D2: without an eligible replica, a log is elected that is at least as long as the last leader's.
-fn candidates(partition: &Partition) -> impl Iterator<Item = &NodeId> {
-    let is_without_eligible = partition.isr.is_empty() && partition.elr.is_empty();
-    let others = if is_without_eligible { &partition.last_known_elr } else { &partition.elr };
-    partition.isr.iter().chain(others.iter())
-}
-
-/// The records that one of these replicas has, without those that another one has never got.
-fn owed(readings: &[Reading]) -> Spans {
-    let mut owed: Spans = readings.iter().flat_map(|it| it.records.iter().copied()).collect();
-    for whole in readings.iter().filter(|it| !it.is_partial) {
-        owed = owed.within(&whole.records.iter().chain(whole.holes.iter()).copied().collect());
-    }
-    owed
-}
-
-/// Reads a log up to its end, or to its first damaged batch.
-fn read_from(start: Offset, log: &Path) -> Result<Reading, StorageError> {
-    let (mut view, mut reading) = (DataView::open(log, Depth::Checksums)?, Reading::default());
-    view.visit_below(Offset(i64::MAX), |batch| {
-        let span = Span::new(batch.leader_epoch.0, batch.base.max(start)..batch.end());
-        if batch.is_hole() {
-            reading.holes.add(span);
-        } else if !batch.is_gap() {
-            reading.records.add(span);
+    fn ledger(&self) -> Ledger {
+        let mut ledger = Ledger { is_incomplete: self.unread.is_some(), ..Ledger::default() };
+        for (&id, replicas) in &self.partitions {
+            let Records { owed, undecided } = Records::of(replicas);
+            ledger.is_incomplete |= !undecided.is_empty();
+            owed.iter().for_each(|&span| ledger.add(Entry { id, fact: Fact::Acknowledged, span }));
         }
-    })?;
-    reading.is_partial = view.stop().is_some_and(|stop| stop.is_damage);
-    Ok(reading)
+        ledger
+    }
+}
+
+/// The topic's name and the partition, if this is the directory of a partition's log.
+fn partition_of(log: &Path) -> Option<(String, i32)> {
+    let name = log.file_name()?.to_str().filter(|name| *name != METADATA_LOG && log.is_dir())?;
+    let (topic, partition) = name.rsplit_once('-')?;
+    Some((topic.to_owned(), partition.parse().ok()?))
+}
+
+/// The records in the logs of one partition, without those that committed records have replaced.
+#[derive(PartialEq, Eq, Debug)]
+struct Records {
+    owed: Spans,
+    /// These may have been acknowledged since the last checkpoint, or the next leader may rightly truncate them.
+    undecided: Spans,
+}
+
+impl Records {
+    fn of(replicas: &[Replica]) -> Records {
+        let committed: Spans = replicas.iter().flat_map(Replica::committed).collect();
+        let start = replicas.iter().map(|replica| replica.start).max().unwrap_or_default();
+        let end = committed.iter().map(|span| span.to).fold(start, Offset::max);
+        let all = || replicas.iter().flat_map(|replica| replica.records.iter());
+        let from = |first: Offset| -> Spans {
+            all().map(|span| Span::new(span.epoch, span.from.max(first)..span.to)).collect()
+        };
+        let in_every_log = replicas.iter().fold(from(end), |it, log| it.within(&log.batches));
+        let mut owed = from(start).within(&committed);
+        owed.extend(in_every_log.iter().copied());
+        Records { owed, undecided: from(end).without(&in_every_log) }
+    }
+}
+
+impl Replica {
+    fn committed(&self) -> impl Iterator<Item = Span> {
+        self.batches.iter().map(|span| Span { to: span.to.min(self.high_watermark), ..*span })
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::ops::Range;
+
     use super::*;
 
-    fn spans(from: i64, to: i64) -> Spans {
-        Spans::from_iter([Span::new(0, Offset(from)..Offset(to))])
+    fn spans(epoch: i32, offsets: Range<i64>) -> Spans {
+        Spans::from_iter([Span::new(epoch, Offset(offsets.start)..Offset(offsets.end))])
     }
 
-    fn up_to(end: i64) -> Reading {
-        Reading { records: spans(0, end), ..Reading::default() }
+    fn log(high_watermark: i64, end: i64) -> Replica {
+        let (records, batches) = (spans(0, 0..end), spans(0, 0..end));
+        Replica { start: Offset::ZERO, high_watermark: Offset(high_watermark), records, batches }
+    }
+
+    fn decided(owed: Spans) -> Records {
+        Records { owed, undecided: Spans::default() }
     }
 
     #[test]
-    fn records_that_a_replica_has_never_got_are_not_owed() {
-        assert_eq!(owed(&[up_to(30), up_to(20)]), spans(0, 20));
+    fn committed_records_are_owed_although_a_replica_lacks_them() {
+        assert_eq!(Records::of(&[log(30, 30), log(5, 10)]), decided(spans(0, 0..30)));
     }
 
     #[test]
-    fn records_that_damage_has_taken_from_one_replica_are_owed() {
-        let partial = Reading { is_partial: true, ..up_to(10) };
-        let holed = Reading { holes: spans(5, 20), ..up_to(5) };
-        assert_eq!(owed(&[partial, holed, up_to(30)]), spans(0, 20));
+    fn records_above_the_checkpoints_are_owed_only_if_every_log_has_them() {
+        let expected = Records { owed: spans(0, 0..20), undecided: spans(0, 20..30) };
+        assert_eq!(Records::of(&[log(10, 30), log(10, 20)]), expected);
+    }
+
+    #[test]
+    fn records_that_committed_ones_have_replaced_are_not_owed() {
+        let mut leader = log(30, 10);
+        leader.records.add(Span::new(1, Offset(10)..Offset(30)));
+        leader.batches = leader.records.clone();
+        let expected = decided(leader.records.clone());
+        assert_eq!(Records::of(&[leader, log(10, 20)]), expected);
+    }
+
+    #[test]
+    fn the_records_of_a_hole_are_owed_only_if_another_replica_has_them() {
+        let holed = Replica { records: spans(0, 0..5), ..log(20, 20) };
+        assert_eq!(Records::of(&[holed, log(0, 10)]), decided(spans(0, 0..10)));
+    }
+
+    #[test]
+    fn records_that_one_replica_has_deleted_are_not_owed() {
+        let leader = Replica { start: Offset(12), ..log(30, 30) };
+        assert_eq!(Records::of(&[leader, log(20, 20)]), decided(spans(0, 12..30)));
     }
 }

@@ -34,7 +34,7 @@ use kraft_base::ledger::{Ledger, ledger_dir};
 use kraft_model::Offset;
 use kraft_storage::Depth;
 
-pub use earlier_records::begin_ledger;
+pub use earlier_records::{EarlierRecords, begin_ledger};
 pub use history::{Decision, history};
 pub use losses::Loss;
 use patience::Patience;
@@ -71,8 +71,13 @@ fn read_ledger(local: ClusterRef<'_>, report: &mut Report) -> Ledger {
         Ok(ledger) => {
             report.acknowledged.records = Some(0);
             if ledger.is_incomplete {
-                let why = "is damaged, or began with logs that could not be read, or a broker could not write to it, or a power failure may have taken its last entries together with their records; to begin a new ledger, delete it while the cluster is down";
-                report.cannot_check(report::LEDGER, format!("{} {why}", dir.display()));
+                let why = "is damaged, or began with logs that could not be read or that differed in their last records, or a broker could not write to it, or a power failure may have taken its last entries together with their records";
+                let remedy = if local.cluster.in_containers {
+                    "a new ledger begins when all containers are removed and started again"
+                } else {
+                    "to begin a new ledger, delete it while the cluster is down"
+                };
+                report.cannot_check(report::LEDGER, format!("{} {why}; {remedy}", dir.display()));
             }
             return ledger;
         }

@@ -97,9 +97,17 @@ impl Ledger {
     pub fn create(&self, dir: &Path) -> io::Result<()> {
         let draft = dir.with_extension("new");
         fs::create_dir_all(&draft)?;
-        replace_file(&draft.join("earlier"), &self.encode())?;
+        self.write_as_beginning(&draft)?;
         fs::rename(&draft, dir)?;
         sync_parent(dir)
+    }
+
+    /// Replaces the entries with which the ledger in `dir` began. Those of the brokers stay. Waits for the disk.
+    ///
+    /// # Errors
+    /// If they cannot be written.
+    pub fn write_as_beginning(&self, dir: &Path) -> io::Result<()> {
+        replace_file(&dir.join("earlier"), &self.encode())
     }
 
     /// The records that this partition must have.
