@@ -162,7 +162,7 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
         output::notice(&format!("port {last} is in use, so the schema registry gets another one"));
     }
     if !is_new {
-        begin_ledger(ClusterRef { dir: &dir, cluster: &cluster });
+        begin_ledger(ClusterRef { dir: &dir, cluster: &cluster })?;
     }
     let (program, restart) = (this_binary()?, !args.no_restart);
     let start =

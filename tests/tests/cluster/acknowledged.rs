@@ -305,6 +305,76 @@ fn a_new_ledger_is_incomplete_if_records_are_only_in_the_journal() {
 }
 
 #[test]
+fn a_new_ledger_is_incomplete_if_committed_records_are_in_no_log() {
+    let kafka = single();
+    produce(&kafka, "t", 10);
+    kafka.run("down");
+    fs::remove_dir_all(kafka.data(1).join("t-0")).expect("the directory is ours");
+    fs::remove_dir_all(kafka.0.cluster_dir().join("acknowledged")).expect("the directory is ours");
+    assert_ends(&kafka.attempt("up --detach"), 0, "some logs lack their last records");
+    assert_ends(&kafka.attempt("status --verify"), 1, "lacked their last records");
+}
+
+#[test]
+fn a_ledger_begins_again_if_it_was_emptied_or_an_older_release_has_run_the_cluster() {
+    let kafka = single();
+    let ledger = kafka.0.cluster_dir().join("acknowledged");
+    produce(&kafka, "t", 10);
+    kafka.run("down");
+    fs::remove_dir_all(&ledger).and_then(|()| fs::create_dir(&ledger)).expect("it is ours");
+    assert_ends(&kafka.attempt("status --verify"), 1, "is empty");
+    kafka.run("up --detach");
+    assert_has(&kafka, 10);
+
+    // 0.1.1 notes no acknowledgement, and writes the supervisor's state without this field.
+    produce(&kafka, "t", 5);
+    kafka.run("down");
+    let is_of_shard = |file: &fs::DirEntry| file.file_name().to_string_lossy().starts_with("1-");
+    for file in ledger.read_dir().expect("it exists").flatten().filter(is_of_shard) {
+        fs::remove_file(file.path()).expect("it is ours");
+    }
+    let state = kafka.0.cluster_dir().join("supervisor.json");
+    let text = fs::read_to_string(&state).expect("it exists");
+    fs::write(&state, text.replace(r#""keeps_ledger": true,"#, "")).expect("it is ours");
+    assert_ends(&kafka.attempt("status --verify"), 1, "is out of date");
+    kafka.run("up --detach");
+    assert_has(&kafka, 15);
+}
+
+#[test]
+fn the_volume_of_a_broker_that_has_not_started_is_a_gap() {
+    let service = |id: u8, roles: &str, controller: &str| {
+        format!(
+            "  k{id}:
+    image: apache/kafka
+    volumes: ['data{id}:/tmp/kraft-combined-logs']
+    environment:
+      KAFKA_NODE_ID: {id}
+      KAFKA_LOG_DIRS: /tmp/kraft-combined-logs
+      KAFKA_PROCESS_ROLES: {roles}
+      KAFKA_LISTENERS: PLAINTEXT://:9092{controller}
+      KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://k{id}:9092
+      KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
+      KAFKA_CONTROLLER_QUORUM_VOTERS: 1@k1:9093\n"
+        )
+    };
+    let services =
+        service(1, "broker,controller", ",CONTROLLER://:9093") + &service(2, "broker", "");
+    let kafka =
+        Operator(project(&format!("services:\n{services}volumes: {{data1: {{}}, data2: {{}}}}")));
+    kafka.run("compose up --wait");
+    kafka.run("topics create t --partitions 1 --replication-factor 2");
+    produce(&kafka, "t", 10);
+    kafka.run("compose stop k2");
+    kafka.run("compose down");
+    kafka.run("compose up --wait k1");
+    assert_ends(&kafka.attempt("status --verify"), 1, "broker 2 has not started");
+    kafka.run("compose up --wait");
+    assert_has(&kafka, 10);
+    kafka.run("compose down --volumes");
+}
+
+#[test]
 fn the_ledger_of_a_compose_project_owes_the_records_in_its_volume() {
     let kafka = Operator(project(
         "services: {kafka: {image: apache/kafka, volumes: ['data:/tmp/kraft-combined-logs']}}\nvolumes: {data: {}}",

@@ -1,7 +1,6 @@
 //! What the engine knows of one node, and the directory that the nodes of one cluster share.
 
 use std::cell::{Cell, OnceCell, RefCell};
-use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -9,10 +8,9 @@ use std::rc::Rc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, mpsc};
 
-use kraft_base::ledger::ledger_dir;
 use kraft_local::cluster::{
     CONTAINERS_LOGIN, Cluster, Node, NodeOrder, NodeState, Ports, ProcessId, Stat, SupervisorLock,
-    SupervisorState, keep_out_of_git,
+    SupervisorState, create_empty_ledger, keep_out_of_git,
 };
 use kraft_local::stored;
 use kraft_local::verify::EarlierRecords;
@@ -99,7 +97,8 @@ impl Member {
         let log = File::create(node.log(&cluster.path))?;
         tasks.push(Task::spawn(copy_log(Rc::clone(container), log)));
         if arrival.is_broker {
-            cluster.note_earlier_records(arrival)?;
+            let mut earlier = cluster.earlier_records.borrow_mut();
+            earlier.add_volume(&cluster.path, node.id, &arrival.data_dir)?;
             container.gate.replace(cluster.gate.clone());
         }
         Ok(Member {
@@ -198,8 +197,6 @@ pub(super) struct ClusterDir {
     most_brokers: Arc<AtomicUsize>,
     /// What the brokers' volumes had before this cluster's ledger began.
     earlier_records: RefCell<EarlierRecords>,
-    /// The brokers that have been members. The ledger knows what they have acknowledged since.
-    known_brokers: RefCell<BTreeSet<i32>>,
     /// This lock shows other commands that the cluster has a supervisor.
     pub lock: SupervisorLock,
 }
@@ -210,7 +207,7 @@ impl ClusterDir {
         first_node: &Arrival,
     ) -> Result<(ClusterDir, NewCluster), Failure> {
         fs::create_dir(path).doing(cannot_make_cluster)?;
-        fs::create_dir(ledger_dir(path)).doing(cannot_make_cluster)?;
+        create_empty_ledger(path).doing(cannot_make_cluster)?;
         keep_out_of_git(path);
         let (gate_sender, gate_receiver) = watch::channel(());
         let (life_sender, life_receiver) = mpsc::channel();
@@ -223,7 +220,6 @@ impl ClusterDir {
             _life: life_sender,
             most_brokers: Arc::default(),
             earlier_records: RefCell::default(),
-            known_brokers: RefCell::default(),
             lock: SupervisorLock::take(path)?,
         };
         let cluster = NewCluster {
@@ -234,16 +230,6 @@ impl ClusterDir {
             most_brokers: Arc::clone(&dir.most_brokers),
         };
         Ok((dir, cluster))
-    }
-
-    /// Adds the records in a broker's volume to the ledger, before its first start in this cluster.
-    fn note_earlier_records(&self, broker: &Arrival) -> io::Result<()> {
-        if self.lock.is_lost() || self.known_brokers.borrow().contains(&broker.node_id) {
-            return Ok(());
-        }
-        self.earlier_records.borrow_mut().add_broker(&broker.data_dir, &ledger_dir(&self.path))?;
-        self.known_brokers.borrow_mut().insert(broker.node_id);
-        Ok(())
     }
 
     /// Makes up the login of kraft's commands, and leaves it in a file that only this user can read.
@@ -283,6 +269,7 @@ impl ClusterDir {
             registry: nodes.iter().find_map(|node| node.broker_port),
             flush_setting: None,
             program: kraft_local::program::path().ok().filter(|path| path.to_str().is_some()),
+            keeps_ledger: true,
             nodes: states,
         };
         state.save(&self.path)?;

@@ -11,6 +11,7 @@ use kraft_output::{Context, Failure};
 use rustix::fs::{FlockOperation, flock};
 
 use super::layout::{Cluster, Node, Shape};
+use super::ledger_marks::create_empty_ledger;
 use super::node_files::{RACK, make_node};
 use super::place;
 use super::ports::{self, Ports};
@@ -112,8 +113,7 @@ fn make_nodes(
 }
 
 fn make_empty_ledger(dir: &Path) -> Result<(), Failure> {
-    let ledger = ledger_dir(dir);
-    std::fs::create_dir(&ledger).doing(|| format!("cannot create {}", ledger.display()))
+    create_empty_ledger(dir).doing(|| format!("cannot create {}", ledger_dir(dir).display()))
 }
 
 /// Passwords, and certificates for the names by which clients reach this machine.

@@ -9,6 +9,7 @@
 //!   supervisor.log    output of a detached supervisor
 //!   secure/           certificates and properties for clients, with `kraft up --secure`
 //!   faults/           what `kraft cut`, `slow` and `answer` have ordered, skipped time, and taps
+//!   acknowledged/     the ledger of `--verify`
 //!   node-1/           node.properties, node.log, data/
 //!   ...
 //! ```
@@ -24,6 +25,7 @@ mod faults;
 mod files;
 mod kill;
 mod layout;
+pub(crate) mod ledger_marks;
 mod logins;
 mod new_ports;
 mod node_files;
@@ -61,6 +63,7 @@ pub use files::{SupervisorLock, is_supervised};
 pub use kill::{Accident, Killed, kill, not_running};
 pub use layout::CONTAINERS_LOGIN;
 pub use layout::{Cluster, Node, Shape, remove_abandoned};
+pub use ledger_marks::create_empty_ledger;
 pub use logins::{add_first_users, how_to_connect};
 pub use new_ports::{PortChanges, await_new_ports, change_ports, check_ports};
 pub use node_files::DISK_RESERVE_BYTES;

@@ -32,6 +32,9 @@ pub struct SupervisorState {
     /// The file from which it starts the nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub program: Option<PathBuf>,
+    /// Its brokers note their acknowledgements for `--verify`. Those of 0.1.1 do not.
+    #[serde(default)]
+    pub keeps_ledger: bool,
     pub nodes: Vec<NodeState>,
 }
 
@@ -90,6 +93,7 @@ impl SupervisorState {
             registry: None,
             flush_setting: None,
             program: None,
+            keeps_ledger: true,
             nodes: cluster.nodes.iter().map(NodeState::new).collect(),
         }
     }

@@ -5,23 +5,29 @@
 //! ones, below a checkpointed high watermark, and those that every log has. If the logs have others, it is incomplete.
 
 use std::collections::BTreeMap;
+use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
 use kraft_base::ledger::{Entry, Fact, Ledger, Span, Spans, ledger_dir};
 use kraft_model::{Offset, TopicPartition};
-use kraft_output::warn;
+use kraft_output::{Context, Failure, notice, warn};
 use kraft_storage::{
-    Checkpoint, DataView, Depth, METADATA_LOG, StorageError, has_lost_nothing, is_intact,
-    read_high_watermarks, read_noted_start, read_topic,
+    Checkpoint, DataView, Depth, METADATA_LOG, PartitionOffsets, StorageError, has_lost_nothing,
+    is_intact, read_high_watermarks, read_noted_start, read_topic,
 };
 
 use super::snapshot::{ClusterRef, dirs};
+use crate::cluster::ledger_marks::{LedgerState, is_kept, mark_as_kept, volume_mark};
 
 /// What the brokers' logs had before the first start with this ledger.
 #[derive(Default)]
 pub struct EarlierRecords {
     partitions: BTreeMap<TopicPartition, Vec<Replica>>,
+    /// The highest of all checkpoints, which may outlive a log.
+    high_watermarks: PartitionOffsets,
+    /// The ends of the longest logs.
+    log_ends: PartitionOffsets,
     /// Why some records could not be read.
     unread: Option<String>,
 }
@@ -38,11 +44,19 @@ struct Replica {
     batches: Spans,
 }
 
-/// Does nothing if the cluster has a ledger. No node may run.
-pub fn begin_ledger(local: ClusterRef<'_>) {
+/// Does nothing if the cluster has a ledger of its last run. No node may run.
+///
+/// # Errors
+/// If an outdated ledger cannot be deleted. It would look current after this start.
+pub fn begin_ledger(local: ClusterRef<'_>) -> Result<(), Failure> {
     let dir = ledger_dir(local.dir);
-    if dir.exists() {
-        return;
+    match LedgerState::of(local.dir) {
+        LedgerState::Current => return Ok(()),
+        LedgerState::Missing => {}
+        LedgerState::Outdated => {
+            notice("an older kraft has run this cluster, so --verify begins a new ledger");
+            fs::remove_dir_all(&dir).doing(|| format!("cannot delete {}", dir.display()))?;
+        }
     }
     let mut earlier = EarlierRecords::default();
     for node in local.cluster.brokers() {
@@ -53,27 +67,47 @@ pub fn begin_ledger(local: ClusterRef<'_>) {
     }
     let ledger = earlier.ledger();
     if ledger.is_incomplete {
-        let why = earlier.unread.as_deref().unwrap_or("the replicas differ in their last records");
+        let why = earlier.unread.as_deref().unwrap_or("some logs lack their last records");
+        let remedy = how_to_begin(local);
         // Still true: `up` promises that the nodes run, and `--verify` has a gap.
-        warn(format!("--verify cannot check all records from before this start: {why}"));
+        warn(format!("--verify cannot check all records from before this start: {why}; {remedy}"));
     }
-    if let Err(error) = ledger.create(&dir) {
+    if let Err(error) = ledger.create(&dir).and_then(|()| mark_as_kept(local.dir)) {
         // Still true: the nodes run without a ledger, and `--verify` has a gap.
         warn(format!("--verify cannot check records: cannot create {}: {error}", dir.display()));
+    }
+    Ok(())
+}
+
+pub(super) fn how_to_begin(local: ClusterRef<'_>) -> String {
+    if local.cluster.in_containers {
+        "'kraft compose down' and 'kraft compose up' begin a new ledger, and keep only the records in volumes".to_owned()
+    } else {
+        let dir = ledger_dir(local.dir);
+        format!(
+            "to begin a new ledger, run 'kraft down', delete {}, and run 'kraft up'",
+            dir.display()
+        )
     }
 }
 
 impl EarlierRecords {
-    /// Adds the logs of a broker that is about to start to the ledger in `ledger_dir`, which other brokers may be using.
+    /// Adds the logs in the volume of a broker that is about to start, unless the cluster's ledger has them already.
+    /// Other brokers may be running.
     ///
     /// # Errors
     /// If the ledger cannot be written.
-    pub fn add_broker(&mut self, log_dir: &Path, ledger_dir: &Path) -> io::Result<()> {
-        self.read(log_dir);
-        if self.partitions.is_empty() && self.unread.is_none() {
+    pub fn add_volume(&mut self, cluster: &Path, broker: i32, log_dir: &Path) -> io::Result<()> {
+        let mark = volume_mark(cluster, broker);
+        if mark.exists() || !is_kept(cluster) {
             return Ok(());
         }
-        self.ledger().write_as_beginning(ledger_dir)
+        self.read(log_dir);
+        if !self.high_watermarks.is_empty() || !self.partitions.is_empty() || self.unread.is_some()
+        {
+            self.ledger().write_as_beginning(&ledger_dir(cluster))?;
+        }
+        File::create(mark).map(drop)
     }
 
     fn read(&mut self, log_dir: &Path) {
@@ -93,6 +127,9 @@ impl EarlierRecords {
         }
         let starts = Checkpoint::LogStart.read(log_dir)?;
         let high_watermarks = read_high_watermarks(log_dir)?;
+        for (key, &offset) in &high_watermarks {
+            raise(&mut self.high_watermarks, key, offset);
+        }
         for entry in entries {
             let log = entry?.path();
             let Some(key @ (_, partition)) = &partition_of(&log) else { continue };
@@ -105,6 +142,8 @@ impl EarlierRecords {
                 high_watermark: high_watermarks.get(key).copied().unwrap_or_default(),
                 ..self.read_batches(&log)?
             };
+            let end = replica.batches.iter().map(|span| span.to).fold(replica.start, Offset::max);
+            raise(&mut self.log_ends, key, end);
             let id = TopicPartition { topic, partition: *partition };
             self.partitions.entry(id).or_default().push(replica);
         }
@@ -127,7 +166,11 @@ impl EarlierRecords {
     }
 
     fn ledger(&self) -> Ledger {
-        let mut ledger = Ledger { is_incomplete: self.unread.is_some(), ..Ledger::default() };
+        let is_missing = |(key, committed): (_, &Offset)| {
+            self.log_ends.get(key).copied().unwrap_or_default() < *committed
+        };
+        let is_incomplete = self.unread.is_some() || self.high_watermarks.iter().any(is_missing);
+        let mut ledger = Ledger { is_incomplete, ..Ledger::default() };
         for (&id, replicas) in &self.partitions {
             let Records { owed, undecided } = Records::of(replicas);
             ledger.is_incomplete |= !undecided.is_empty();
@@ -135,6 +178,11 @@ impl EarlierRecords {
         }
         ledger
     }
+}
+
+fn raise(offsets: &mut PartitionOffsets, key: &(String, i32), to: Offset) {
+    let known = offsets.entry(key.clone()).or_default();
+    *known = to.max(*known);
 }
 
 /// The topic's name and the partition, if this is the directory of a partition's log.

@@ -28,12 +28,14 @@ mod settled;
 mod snapshot;
 mod watermarks;
 
-use std::io::ErrorKind;
+use std::collections::BTreeSet;
 
 use kraft_base::ledger::{Ledger, ledger_dir};
 use kraft_model::Offset;
 use kraft_storage::Depth;
 
+use crate::cluster::ledger_marks::{LedgerState, is_kept, volume_mark};
+use earlier_records::how_to_begin;
 pub use earlier_records::{EarlierRecords, begin_ledger};
 pub use history::{Decision, history};
 pub use losses::Loss;
@@ -60,6 +62,9 @@ pub async fn verify(local: ClusterRef<'_>, depth: Depth) -> Result<Report, Failu
     let ledger = read_ledger(local, &mut report);
     let mut patience = Patience::with(local)?;
     let snapshot = settled_snapshot(local, &ledger, &mut patience).await?;
+    if local.cluster.in_containers && is_kept(local.dir) {
+        check_volumes(local, &snapshot, &mut report);
+    }
     check_metadata(&snapshot, &mut report);
     partitions::check(local, depth, &ledger, &snapshot, &mut patience, &mut report).await?;
     Ok(report)
@@ -67,29 +72,44 @@ pub async fn verify(local: ClusterRef<'_>, depth: Depth) -> Result<Report, Failu
 
 fn read_ledger(local: ClusterRef<'_>, report: &mut Report) -> Ledger {
     let dir = ledger_dir(local.dir);
-    match Ledger::read(&dir) {
-        Ok(ledger) => {
-            report.acknowledged.records = Some(0);
-            if ledger.is_incomplete {
-                let why = "is damaged, or began with logs that could not be read or that differed in their last records, or a broker could not write to it, or a power failure may have taken its last entries together with their records";
-                let remedy = if local.cluster.in_containers {
-                    "a new ledger begins when all containers are removed and started again"
-                } else {
-                    "to begin a new ledger, delete it while the cluster is down"
-                };
-                report.cannot_check(report::LEDGER, format!("{} {why}; {remedy}", dir.display()));
+    let mut ledger = Ledger::default();
+    let why = match LedgerState::of(local.dir) {
+        LedgerState::Missing => {
+            "does not exist, or is empty: an older kraft ran this cluster, or it was deleted"
+                .to_owned()
+        }
+        LedgerState::Outdated => {
+            "is out of date, because an older kraft has run this cluster since".to_owned()
+        }
+        LedgerState::Current => match Ledger::read(&dir) {
+            Err(error) => format!("cannot be read: {error}"),
+            Ok(read) => {
+                (ledger, report.acknowledged.records) = (read, Some(0));
+                if !ledger.is_incomplete {
+                    return ledger;
+                }
+                "is damaged, or began with logs that could not be read or that lacked their last records, or a broker could not write to it, or a power failure may have taken its last entries together with their records".to_owned()
             }
-            return ledger;
-        }
-        Err(error) if error.kind() != ErrorKind::NotFound => {
-            report.cannot_check(report::LEDGER, format!("cannot read {}: {error}", dir.display()));
-        }
-        Err(_) => {
-            let why = "does not exist: an older kraft ran this cluster, or it was deleted; 'kraft down' and 'kraft up' begin a new one";
-            report.cannot_check(report::LEDGER, format!("{} {why}", dir.display()));
+        },
+    };
+    report
+        .cannot_check(report::LEDGER, format!("{} {why}; {}", dir.display(), how_to_begin(local)));
+    ledger
+}
+
+/// A ledger learns the earlier records of a volume only when its broker starts.
+fn check_volumes(local: ClusterRef<'_>, snapshot: &ClusterSnapshot, report: &mut Report) {
+    // The check of the partitions reports an image that cannot be read.
+    let Ok(image) = partitions::image(snapshot) else { return };
+    let replicas = image.partitions().flat_map(|(_, partition)| partition.replicas.iter());
+    for broker in BTreeSet::from_iter(replicas) {
+        if !volume_mark(local.dir, broker.0).exists() {
+            let why = format!(
+                "broker {broker} has not started, and its volume may have earlier ones; start its container"
+            );
+            report.cannot_check(report::LEDGER, why);
         }
     }
-    Ledger::default()
 }
 
 async fn settled_snapshot(
