@@ -61,9 +61,9 @@ mod view;
 pub use cleaner::{CleanJob, Cleaned, CleaningOrder};
 pub use directory::session::boot;
 pub use directory::{
-    LogDirectory, MetaProperties, format, format_as, format_voter, format_with, has_lost_nothing,
-    is_intact, name_cluster, read_cluster_name, read_meta, restore_meta, set_quorum_epoch,
-    write_empty_checkpoints,
+    LogDirectory, MetaProperties, depends_on_journal, format, format_as, format_voter, format_with,
+    has_lost_nothing, is_intact, name_cluster, read_cluster_name, read_meta, restore_meta,
+    set_quorum_epoch, write_empty_checkpoints,
 };
 pub(crate) use disk::dir_suffix::was_partition;
 pub use disk::dir_suffix::{DirSuffix, count_strays};

@@ -305,6 +305,17 @@ fn a_new_ledger_is_incomplete_if_records_are_only_in_the_journal() {
 }
 
 #[test]
+fn a_new_ledger_is_complete_after_a_power_failure_with_an_empty_journal() {
+    let kafka = Operator::up("--controllers 1 --brokers 1 --topic t:1");
+    produce(&kafka, "t", 10);
+    kafka.run("restart 2");
+    kafka.run("kill 2 --power-failure --stay-down");
+    kafka.run("down");
+    start_without_ledger(&kafka);
+    assert_has(&kafka, 10);
+}
+
+#[test]
 fn a_new_ledger_is_incomplete_if_committed_records_are_in_no_log() {
     let kafka = single();
     produce(&kafka, "t", 10);

@@ -13,8 +13,8 @@ use kraft_base::ledger::{Entry, Fact, Ledger, Span, Spans, ledger_dir};
 use kraft_model::{Offset, TopicPartition};
 use kraft_output::{Context, Failure, notice, warn};
 use kraft_storage::{
-    Checkpoint, DataView, Depth, METADATA_LOG, PartitionOffsets, StorageError, has_lost_nothing,
-    is_intact, read_high_watermarks, read_noted_start, read_topic,
+    Checkpoint, DataView, Depth, METADATA_LOG, PartitionOffsets, StorageError, depends_on_journal,
+    read_high_watermarks, read_noted_start, read_topic,
 };
 
 use super::snapshot::{ClusterRef, dirs};
@@ -121,8 +121,8 @@ impl EarlierRecords {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
             entries => entries?,
         };
-        if !is_intact(log_dir)? && has_lost_nothing(log_dir)? {
-            let why = "after a power failure its last records are only in the journal";
+        if depends_on_journal(log_dir)? {
+            let why = "after a power failure its last records may be only in the journal";
             self.unread = Some(format!("{}: {why}", log_dir.display()));
         }
         let starts = Checkpoint::LogStart.read(log_dir)?;

@@ -42,12 +42,14 @@ fn kill_after(local: &Local, configs: &[PathBuf; 3], lines: usize) -> bool {
     has_served
 }
 
+fn kill_after_any_line(local: &Local) {
+    let configs = configs(local);
+    let last = (1..300).step_by(2).find(|lines| kill_after(local, &configs, *lines));
+    assert!(last.is_some_and(|lines| lines > 10), "the brokers served after {last:?} lines");
+}
+
 fn survives_kills(release: &str) {
-    open_after(&archive_of(release, "killed.tar.gz"), |local| {
-        let configs = configs(local);
-        let last = (1..300).step_by(2).find(|lines| kill_after(local, &configs, *lines));
-        assert!(last.is_some_and(|lines| lines > 10), "the brokers served after {last:?} lines");
-    });
+    open_after(&archive_of(release, "killed.tar.gz"), Some(kill_after_any_line));
 }
 
 #[test]

@@ -73,17 +73,19 @@ fn kill(local: &Local, count: usize) {
 
 /// Starts the cluster with this build, compares its contents, and continues to use it.
 pub fn open(archive: &Path) {
-    open_after(archive, |_| ());
+    open_after(archive, None);
 }
 
-/// The same, with something that happens to the unpacked cluster before that start.
-fn open_after(archive: &Path, meanwhile: impl FnOnce(&Local)) {
+/// The same, with starts of the unpacked cluster that are killed before that one.
+fn open_after(archive: &Path, killed_starts: Option<fn(&Local)>) {
     println!("opening {}", archive.display());
     let local = Local::empty();
     let login_server = archive::unpack(archive, &local);
     let contents: Contents =
         serde_json::from_str(&read(&local.dir.path().join(CONTENTS))).expect("the contents");
-    meanwhile(&local);
+    if let Some(start_and_kill) = killed_starts {
+        start_and_kill(&local);
+    }
     let up = local.output(&words("up --detach --no-ui --no-restart"));
     let logs = || printed(&local.output(&words("logs --lines 8")));
     assert!(up.status.success(), "the cluster does not start: {}{}", printed(&up), logs());
@@ -119,7 +121,10 @@ fn open_after(archive: &Path, meanwhile: impl FnOnce(&Local)) {
     }
     write_more(&local);
     level_10::assert_is_stored(&local);
-    run(&local, "status --verify --verify-checksums");
+    // A kill can come between a coordinator's write and its replication. A ledger that begins then rightly has a gap.
+    let has_gap = killed_starts.is_some() && printed(&up).contains("lack their last records");
+    let waiver = if has_gap { " --waive ledger" } else { "" };
+    run(&local, &format!("status --verify --verify-checksums{waiver}"));
 }
 
 /// The open transaction ends by its timeout or by a new producer. Only then consumers get a later one.
