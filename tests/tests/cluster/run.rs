@@ -212,7 +212,7 @@ fn nodes_are_killed_by_their_role_and_restarted_in_turn() {
     local.run(&["kill", "1", "--stay-down"]);
     let (_, message) = local.failure(&["wait", "--timeout-ms", "1500"]);
     assert!(
-        message.contains("waiting: 1 partitions of 'orders' wait for the replicas 1"),
+        message.contains("waiting: 1 partition of 'orders' waits for the replicas 1"),
         "{message}"
     );
     assert!(message.contains("not in sync"), "{message}");

@@ -194,10 +194,11 @@ pub struct Waiting {
 
 impl fmt::Display for Waiting {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} partitions of '{}'", self.partitions, self.topic)?;
+        write!(f, "{} of '{}'", output::counted(self.partitions, "partition"), self.topic)?;
+        let (have, wait) = if self.partitions == 1 { ("has", "waits") } else { ("have", "wait") };
         match self.replicas.is_empty() {
-            true => write!(f, " have no leader"),
-            false => write!(f, " wait for the replicas {}", output::list(&self.replicas)),
+            true => write!(f, " {have} no leader"),
+            false => write!(f, " {wait} for the replicas {}", output::list(&self.replicas)),
         }
     }
 }
