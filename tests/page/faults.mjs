@@ -125,7 +125,7 @@ export const aPageOfNamedBrokers = () => withCluster(['--topic=orders:3', ...QUI
     for (const fault of [['cut', 4], ['kill', 4, '--stay-down']]) {
       kraft(...fault)
       await page.locator('#remarks').getByText('broker 4 is down').waitFor()
-      assert.equal(await card(page, 4).locator('.state').textContent(), 'down')
+      await card(page, 4).locator('.state', { hasText: /^down$/ }).waitFor()
       await agrees(page, ask)
       kraft(...fault[0] === 'cut' ? ['heal'] : ['restart', 4])
       await agrees(page, ask, isHealthy)
