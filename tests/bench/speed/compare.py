@@ -42,8 +42,6 @@ SHARED_ROWS = ("run-true", "start", "idle-memory", "consume-10", "tail-wide", "s
 LIMIT = 1.05
 # The commands are compiled for a short install, and not for speed.
 OWN_LIMITS = {"produce": 1.2, "consume": 1.2}
-# In these rows both builds sync all topics. With `page-cache`, 0.1.1 does not sync `__transaction_state`, and later builds do.
-DURABLE_ROWS = ("transaction",)
 FEWEST_ROUNDS = 9
 FAILED, UNDECIDED, INTERRUPTED = 1, 3, 130
 
@@ -57,10 +55,6 @@ class Comparison:
     @property
     def limit(self) -> float:
         return OWN_LIMITS.get(self.row.name, LIMIT)
-
-    @property
-    def flush(self) -> str:
-        return "before-ack" if self.row.name in DURABLE_ROWS else "page-cache"
 
     def estimate(self) -> Estimate:
         return Estimate.of([own / other for own, other in self.costs])
@@ -126,9 +120,7 @@ def measure(own: Path, other: Path, comparisons: list[Comparison], fewest_rounds
     builds, origin, left = [(KRAFT, own), (BEFORE, other)], Origin.now(own, 0), comparisons
     judged = judged_rounds(fewest_rounds)
     for number in range(1, judged[-1] + 1):
-        for flush in sorted({comparison.flush for comparison in left}):
-            systems = [System(name, program, {"log.flush": flush}) for name, program in builds]
-            measure_round(systems, [comparison for comparison in left if comparison.flush == flush], origin)
+        measure_round([System(name, program, {"log.flush": "page-cache"}) for name, program in builds], left, origin)
         # Neither build is always the first.
         builds.reverse()
         if number in judged:
