@@ -29,8 +29,8 @@ pub struct KillArgs {
     /// Do not restart them until 'kraft restart'
     #[arg(long)]
     stay_down: bool,
-    /// Their machines lose power: records that were not synced are gone. By default there are none. With
-    /// log.flush=page-cache these are all of the last segment since the broker's last clean stop, except in topics with flush.messages or flush.ms
+    /// Their machines lose power: the segments lose all records that no sync has covered. By default the brokers then take the
+    /// acknowledged ones from their journals. With log.flush=page-cache they are gone, except in topics with flush.messages or flush.ms
     #[arg(long)]
     power_failure: bool,
     /// Their disks die: the logs of all topics are gone. The metadata stays
@@ -84,6 +84,10 @@ pub fn kill(args: &KillArgs) -> Result<(), Failure> {
     for killed in cluster::kill(&args.dir.dir, &ids, accident, args.stay_down)? {
         let loss = match accident {
             None => String::new(),
+            Some(Accident::PowerFailure) if killed.flushes_before_ack => format!(
+                ", and its segments have lost {}; its journal has the acknowledged records",
+                size(killed.lost_bytes)
+            ),
             Some(Accident::PowerFailure) => {
                 format!(
                     ", and has lost {} of records that were not synced",

@@ -43,6 +43,8 @@ impl TroubleEntry {
     pub const LOST: i16 = 9;
     /// The broker with the id `to` is in an ISR of this leader, and has stopped to fetch.
     pub const SILENT: i16 = 10;
+    /// The replica's journal was lost, and no other replica is known to have its last records.
+    pub const LOST_JOURNAL: i16 = 11;
 
     /// The tag of an entry's reason.
     const REASON_TAG: usize = 0;

@@ -43,6 +43,8 @@ faults! {
     PowerLossAfterTruncation = "power failures after truncations",
     /// All nodes lose their power.
     Blackout = "blackouts",
+    /// The disk of a broker loses its power, and the machine stays up.
+    LostCache = "lost caches",
     FullDisk = "full disks",
     BadDisk = "failed fsyncs",
     LostLog = "lost logs",

@@ -213,6 +213,22 @@ impl Node {
         self.starts_at = starts_at;
     }
 
+    /// The disk alone loses its power, and is attached again. A broker that flushes before it acknowledges loses no record by
+    /// that. But unless its journal shows what has happened, it takes the other missing writes for damage.
+    pub(crate) fn lose_cache(
+        &mut self,
+        network: &Network,
+        starts_at: Duration,
+        pick: &mut dyn FnMut(usize) -> usize,
+    ) {
+        tracing::info!(node = self.id, "loses the cache of its disk");
+        self.kill(network, starts_at);
+        self.disk = self.disk.after_lost_cache(pick);
+        self.is_damaged = true;
+        self.had_faulty_disk = true;
+        self.judge.may_report_loss(NodeId(self.id.into()));
+    }
+
     /// The process is killed, and the next one has an empty disk.
     pub(crate) fn replace_disk(&mut self, network: &Network, starts_at: Duration) {
         self.kill(network, starts_at);

@@ -72,7 +72,7 @@ pub use disk::log_path::LogPath;
 pub use disk::open_files::OpenFiles;
 pub(crate) use error::is_disk_full;
 pub use error::{StorageError, advice, causes, explain};
-pub use journal::{CommitJob, Committed};
+pub use journal::{CommitJob, Committed, JOURNAL_LOOK_INTERVAL};
 pub use kraft_records::{BatchError, RecordBatch, Records};
 pub use limits::SEGMENTS_AT_ONCE;
 pub use log::jobs::{DeleteJob, FlushJob, Flushed};

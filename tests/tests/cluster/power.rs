@@ -3,7 +3,8 @@
 //! These tests take from the files what only the page cache had. `tests/power` cuts the power of a real file system.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use kraft_tests::producer::{Producer, batch};
 use kraft_tests::wire::{self, Connection, PRODUCE_VERSION};
@@ -55,6 +56,90 @@ fn records_and_offsets_outlast_the_loss_of_all_files_that_were_not_synced() {
     assert_eq!(journal_bytes(&kafka.data(1)), 1024, "two headers");
 }
 
+fn first_segment(kafka: &Operator, node: i32, topic: &str) -> PathBuf {
+    kafka.data(node).join(format!("{topic}-0/00000000000000000000.log"))
+}
+
+fn size(file: &Path) -> u64 {
+    fs::metadata(file).expect("it exists").len()
+}
+
+#[test]
+fn a_disk_that_returns_without_a_reboot_has_lost_no_record() {
+    let kafka = Operator::up("--combined 1 --topic t:1");
+    produce(&kafka, "t", 10);
+    let segment = first_segment(&kafka, 1, "t");
+    let written_back = fs::read(&segment).expect("it exists");
+    produce(&kafka, "t", 90);
+    kafka.run("kill 1 --stay-down");
+    fs::write(&segment, written_back).expect("it is shortened");
+    kafka.run("restart 1");
+    assert_eq!(count(&kafka, "t"), 100);
+    kafka.run("health");
+    kafka.run("status --verify");
+}
+
+#[test]
+fn a_power_failure_takes_from_the_segments_exactly_what_no_sync_has_covered() {
+    // No checkpoint tells what is synced.
+    let interval = "--set replica.high.watermark.checkpoint.interval.ms=3600000";
+    let kafka = Operator::up(&format!("--combined 1 --topic t:1 {interval}"));
+    produce(&kafka, "t", 10);
+    // It is too large for the journal, so its segment is synced.
+    kafka.0.feed(&["produce", "t"], "x".repeat(200_000).as_bytes());
+    let segment = first_segment(&kafka, 1, "t");
+    let synced = size(&segment);
+    produce(&kafka, "t", 10);
+    assert!(size(&segment) > synced);
+    kafka.run("kill 1 --power-failure --stay-down");
+    assert_eq!(size(&segment), synced);
+    kafka.run("restart 1");
+    assert_eq!(count(&kafka, "t"), 21);
+    kafka.run("status --verify");
+}
+
+#[test]
+fn health_names_a_lost_journal_only_if_no_other_replica_has_its_records() {
+    // With a checkpoint, the brokers would know which records are lost.
+    let interval = "--set replica.high.watermark.checkpoint.interval.ms=3600000";
+    let kafka = Operator::up(&format!("--combined 3 --topic t:1 {interval}"));
+    let lose_journals = |nodes: &[i32]| {
+        produce(&kafka, "t", 10);
+        // The ledger would tell them, too.
+        kafka.run("kill 1 2 3 --power-failure --stay-down");
+        fs::remove_dir_all(kafka.0.cluster_dir().join("acknowledged")).expect("it exists");
+        for node in nodes {
+            for name in [".kraft_wal_0", ".kraft_wal_1"] {
+                fs::remove_file(kafka.data(*node).join(name)).expect("it exists");
+            }
+        }
+        kafka.run("restart 1 2 3");
+    };
+    lose_journals(&[2]);
+    assert_eq!(count(&kafka, "t"), 10);
+    eventually("the cluster is healthy", || kafka.attempt("health").status.success().then_some(()));
+
+    lose_journals(&[1, 2, 3]);
+    assert!(count(&kafka, "t") < 20);
+    assert_eq!(kafka.attempt("health").status.code(), Some(3));
+    let said = said(&kafka, "health");
+    assert!(said.contains("has lost its journal in a power failure"), "{said}");
+}
+
+#[test]
+fn the_journal_gives_up_the_records_of_a_deleted_topic() {
+    let kafka = Operator::up("--combined 1 --topic people:1 --topic other:1");
+    produce(&kafka, "people", 50);
+    produce(&kafka, "other", 1);
+    kafka.run("topics delete people --yes");
+    let limit = Duration::from_secs(75);
+    kraft_tests::wait::within(limit, "the journal has only its headers", || {
+        (journal_bytes(&kafka.data(1)) == 1024).then_some(())
+    });
+    kafka.run("kill 1 --power-failure");
+    assert_eq!(count(&kafka, "other"), 1);
+}
+
 #[test]
 fn a_first_request_to_300_partitions_costs_each_broker_five_syncs_at_most() {
     // Checkpoints come by the clock, and not with requests.
@@ -91,7 +176,7 @@ fn a_first_request_to_300_partitions_costs_each_broker_five_syncs_at_most() {
         (0..300).map(|index| first.clone().with_index(index)).collect();
     let before = syncs();
     let mut connection = Connection::open(leader).expect("it listens");
-    connection.set_timeout(std::time::Duration::from_secs(30)).expect("it is not zero");
+    connection.set_timeout(Duration::from_secs(30)).expect("it is not zero");
     let response = connection.call(PRODUCE_VERSION, &request);
     let answers = response.expect("an answer").responses.remove(0).partition_responses;
     assert_eq!(Vec::from_iter(answers.iter().map(|answer| answer.error_code)), [0; 300]);

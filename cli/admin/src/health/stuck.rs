@@ -96,6 +96,7 @@ impl Troubles {
         let (mut damaged, mut unloadable, mut hanging) = (Vec::new(), Vec::new(), Vec::new());
         let (mut lost, mut loading, mut others) = (Vec::new(), BTreeSet::new(), Vec::new());
         let (mut held, mut refused) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::new());
+        let mut without_journal = BTreeMap::<i32, BTreeSet<&PartitionName>>::new();
         let mut quiet = BTreeMap::<i32, BTreeSet<i32>>::new();
         for &(broker, ref trouble) in &self.reported {
             let at = |partition, at: i64| StuckOffsets {
@@ -109,6 +110,9 @@ impl Troubles {
                 }
                 Trouble::Lost(partition, offsets) => {
                     lost.push(StuckOffsets { partition, broker, offsets: offsets.clone() });
+                }
+                Trouble::LostJournal(partition) => {
+                    without_journal.entry(broker).or_default().insert(partition);
                 }
                 Trouble::Unloadable(partition, offset) => unloadable.push(at(partition, *offset)),
                 Trouble::Hanging(partition, offset) => hanging.push(at(partition, *offset)),
@@ -133,6 +137,9 @@ impl Troubles {
             }
         }
         let mut found = Vec::from_iter(losses(lost));
+        for (broker, partitions) in &without_journal {
+            found.push(lost_journal(*broker, partitions));
+        }
         found.extend(damage(&damaged, metadata, moving));
         found.extend(coordinators(&unloadable).into_iter().chain(transactions(&hanging)));
         found.extend(held.iter().filter_map(|(by, places)| held_writes(*by, places)));
@@ -179,6 +186,18 @@ fn losses(mut lost: Vec<StuckOffsets>) -> Option<Finding> {
     let next = "write the records again from their source, and check the consumers' offsets; the cause is \
                 log.flush=page-cache, or damage that the brokers have logged. This is shown until the brokers restart";
     at_places(RECORDS_LOST, "committed records are lost", &lost, next)
+}
+
+/// No checkpoint tells which records were only in the journal.
+fn lost_journal(broker: i32, partitions: &BTreeSet<&PartitionName>) -> Finding {
+    let partitions: Vec<String> = partitions.iter().copied().map(named).collect();
+    let problem = format!(
+        "broker {broker} has lost its journal in a power failure, so the last acknowledged records of {} may be lost",
+        some(&partitions)
+    );
+    let next = "start the brokers that are down, because they may have the records. If none has, write the records \
+                of the last minutes again from their source. This is shown until the broker restarts";
+    Finding { partitions, ..finding("journal-lost", problem, next) }
 }
 
 /// The topic for a command, if there is only one.

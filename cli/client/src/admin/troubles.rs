@@ -18,6 +18,8 @@ pub enum Trouble {
     Damaged(PartitionName, Range<i64>),
     /// A power failure has taken the committed records at these offsets from the partition.
     Lost(PartitionName, Range<i64>),
+    /// The replica's journal was lost, and no other replica is known to have its last records.
+    LostJournal(PartitionName),
     /// The partition's coordinator cannot read the records at this offset.
     Unloadable(PartitionName, i64),
     /// The transaction that begins at this offset hangs: no coordinator ends it.
@@ -45,6 +47,7 @@ impl From<TroubleEntry> for Trouble {
         match kind {
             TroubleEntry::DAMAGED => Trouble::Damaged((name, partition), from..to),
             TroubleEntry::LOST => Trouble::Lost((name, partition), from..to),
+            TroubleEntry::LOST_JOURNAL => Trouble::LostJournal((name, partition)),
             TroubleEntry::UNLOADABLE => Trouble::Unloadable((name, partition), from),
             TroubleEntry::HANGING => Trouble::Hanging((name, partition), from),
             TroubleEntry::LOADING => Trouble::Loading((name, partition)),

@@ -4,9 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use kraft_config::effective::Effective;
 use kraft_config::{FlushPolicy, NodeConfig};
-use kraft_controller::restore::MetadataCopy;
 use kraft_output::Failure;
 use kraft_storage::{StorageError, explain, lose_all_logs, lose_unsynced_records, pretend_reboot};
 
@@ -29,10 +27,12 @@ pub enum Accident {
 pub struct Killed {
     pub id: i32,
     pub process: ProcessId,
-    /// The records that a power failure has taken.
+    /// The records that a power failure has taken from the segments.
     pub lost_bytes: u64,
     /// The replicas that were on a lost disk.
     pub lost_logs: usize,
+    /// It acknowledges only synced records, so its journal has those that count.
+    pub flushes_before_ack: bool,
 }
 
 /// Kills the nodes at once, and waits until the supervisor knows it. Nothing happens unless all of them run.
@@ -56,7 +56,7 @@ pub fn kill(
         if accident.is_some() {
             configs.push(configuration(&node.config(dir), state.flush_setting.as_slice())?);
         }
-        killed.push(Killed { id, process, lost_bytes: 0, lost_logs: 0 });
+        killed.push(Killed { id, process, lost_bytes: 0, lost_logs: 0, flushes_before_ack: false });
     }
     let nodes = Vec::from_iter(cluster.nodes.iter().filter(|node| ids.contains(&node.id)));
     // No new process may open the files while they are changed.
@@ -112,32 +112,27 @@ impl Killed {
     }
 
     fn suffer(&mut self, accident: Accident, config: &NodeConfig) -> Result<(), Failure> {
-        let failure =
-            Failure::new(format!("node {} is killed, but its logs cannot be changed", self.id));
+        let id = self.id;
+        let failure = || Failure::new(format!("node {id} is killed, but its logs cannot be changed"));
         if self.process.is_alive() {
-            return Err(failure.because("its process has not ended yet").next("try again"));
+            return Err(failure().because("its process has not ended yet").next("try again"));
         }
-        self.change_files(accident, config).map_err(|error| failure.because(explain(&error)))
-    }
-
-    fn change_files(
-        &mut self,
-        accident: Accident,
-        config: &NodeConfig,
-    ) -> Result<(), StorageError> {
-        config.directories().iter().try_for_each(|dir| pretend_reboot(dir))?;
+        self.flushes_before_ack = config.flush == FlushPolicy::BeforeAck;
+        let unchanged = |error: StorageError| failure().because(explain(&error));
+        for dir in config.directories() {
+            pretend_reboot(&dir).map_err(unchanged)?;
+        }
         for dir in &config.log_dirs {
             match accident {
-                Accident::PowerFailure if config.flush == FlushPolicy::BeforeAck => {}
                 Accident::PowerFailure => {
-                    // A broker without metadata has no logs either.
-                    let copy = MetadataCopy::read(&config.metadata_log_dir);
-                    let image = &copy.map(|copy| copy.image).unwrap_or_default();
-                    let flushed =
-                        |topic: &str| Effective { image, config }.flushes_before_ack(topic);
-                    self.lost_bytes += lose_unsynced_records(dir, flushed)?;
+                    let Some(lost_bytes) = lose_unsynced_records(dir).map_err(unchanged)? else {
+                        return Err(failure()
+                            .because("it has not noted which records it has synced: its disk was full, or it is of an earlier release")
+                            .next("try again when it has restarted"));
+                    };
+                    self.lost_bytes += lost_bytes;
                 }
-                Accident::LostDisk => self.lost_logs += lose_all_logs(dir)?,
+                Accident::LostDisk => self.lost_logs += lose_all_logs(dir).map_err(unchanged)?,
             }
         }
         Ok(())

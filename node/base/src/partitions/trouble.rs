@@ -8,6 +8,8 @@ pub enum Trouble {
     Damaged { id: TopicPartition, from: Offset, to: Offset },
     /// A power failure has taken these committed records from all replicas that could be elected. `to` is exclusive.
     Lost { id: TopicPartition, from: Offset, to: Offset },
+    /// The replica's journal was lost, and no other replica is known to have its last records.
+    LostJournal(TopicPartition),
     /// The partition's coordinator cannot read the records at this offset.
     Unloadable(TopicPartition, Offset),
     /// The transaction that begins at this offset hangs: no coordinator ends it.

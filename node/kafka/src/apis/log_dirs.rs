@@ -68,6 +68,7 @@ fn entry<'a>(
             Some(of(TroubleEntry::DAMAGED, id, from.0)?.with_to(to.0))
         }
         Trouble::Lost { id, from, to } => Some(of(TroubleEntry::LOST, id, from.0)?.with_to(to.0)),
+        Trouble::LostJournal(id) => of(TroubleEntry::LOST_JOURNAL, id, -1),
         Trouble::Unloadable(id, at) => of(TroubleEntry::UNLOADABLE, id, at.0),
         Trouble::Hanging(id, at) => of(TroubleEntry::HANGING, id, at.0),
         Trouble::Loading(id) => of(TroubleEntry::LOADING, id, -1),

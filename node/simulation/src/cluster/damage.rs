@@ -21,11 +21,12 @@ const TOPICS: [&str; 5] = [TOPIC, "diary", COPIES, "__consumer_offsets", "__tran
 const COPIES: &str = "copies";
 
 /// The faults that lose unflushed records.
-const LOSSY: [Fault; 5] = [
+const LOSSY: [Fault; 6] = [
     Fault::PowerLoss,
     Fault::PowerLossAfterRegistration,
     Fault::PowerLossAfterTruncation,
     Fault::Blackout,
+    Fault::LostCache,
     Fault::BadDisk,
 ];
 

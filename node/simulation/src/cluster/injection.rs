@@ -92,6 +92,9 @@ impl Cluster {
                     node.lose_power(network, back, &mut |versions| random.usize(..versions));
                 }
             }
+            Fault::LostCache if may_lose && may_lose_all && is_broker => {
+                nodes[at].lose_cache(network, back, &mut |versions| random.usize(..versions));
+            }
             Fault::FullDisk => nodes[at].fill_disk(random.usize(..200)),
             // Only a broker shows by its registration that it has its metadata again.
             Fault::BadDisk if may_lose && !has_new_disk && (is_broker || is_first) => {

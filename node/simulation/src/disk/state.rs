@@ -166,6 +166,13 @@ impl State {
         self.journal.clear();
     }
 
+    /// The state after the disk alone has lost its power, and is attached again. The boot id stays.
+    pub fn after_lost_cache(&self, pick: &mut dyn FnMut(usize) -> usize) -> State {
+        let mut state = self.after_power_failure(pick);
+        state.boots -= 2;
+        state.boot()
+    }
+
     /// The state after a power failure. `pick` chooses one of this many versions, of which the last is
     /// the newest. All names and sizes that were not synced are from the same moment.
     pub fn after_power_failure(&self, pick: &mut dyn FnMut(usize) -> usize) -> State {

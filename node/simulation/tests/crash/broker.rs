@@ -84,14 +84,16 @@ impl Promises {
 
     pub fn check(&self, process: &Process, crash: Crash) -> Result<(), Failure> {
         let (is_killed, intact) = (crash == Crash::Kill, process.intact());
-        if process.has_damage {
+        // If no record of the journal is missing, what else the cache has taken cannot be told from damage.
+        let is_unnoticed = matches!(crash, Crash::LostCache(_)) && intact.is_some();
+        if process.has_damage && !is_unnoticed {
             return Err("a crash is taken for damage".into());
         }
         if (is_killed || self.is_stopped) && intact < self.epoch {
             return Err("a kill is taken for a power failure".into());
         }
         // The broker tells the controller that it has lost nothing.
-        let is_complete = is_killed || intact.is_some();
+        let is_complete = is_killed || intact.is_some() && !is_unnoticed;
         for (id, promise) in &self.logs {
             check_log(process, *id, promise, is_complete)
                 .map_err(|error| format!("{id:?}: {error}"))?;

@@ -17,6 +17,8 @@ pub enum Crash {
     /// A power failure. The number determines what the disk has: 0 for nothing that was not synced,
     /// 1 for everything, others for a random part.
     PowerFailure(u64),
+    /// The same for the disk alone. The machine stays up, so its boot id claims that nothing is lost.
+    LostCache(u64),
 }
 
 /// Promises that the next process must keep.
@@ -53,17 +55,25 @@ impl Random {
 impl Crash {
     /// The state of the disk afterwards.
     pub fn apply(self, state: &State) -> State {
-        let Crash::PowerFailure(seed) = self else { return state.clone() };
-        let mut random = Random(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
-        // Some disks have lost little, others nearly everything.
-        let luck = random.below(4);
-        state.after_power_failure(&mut |versions| match (seed, luck) {
-            (0, _) => 0,
-            (1, _) => versions - 1,
-            (_, 0) if random.below(8) > 0 => versions - 1,
-            (_, 1) if random.below(8) > 0 => 0,
-            _ => random.below(versions as u64) as usize,
-        })
+        match self {
+            Crash::Kill => state.clone(),
+            Crash::PowerFailure(seed) => state.after_power_failure(&mut survivors(seed)),
+            Crash::LostCache(seed) => state.after_lost_cache(&mut survivors(seed)),
+        }
+    }
+}
+
+/// Chooses which of so many versions of a file or a name the disk has.
+fn survivors(seed: u64) -> impl FnMut(usize) -> usize {
+    let mut random = Random(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
+    // Some disks have lost little, others nearly everything.
+    let luck = random.below(4);
+    move |versions| match (seed, luck) {
+        (0, _) => 0,
+        (1, _) => versions - 1,
+        (_, 0) if random.below(8) > 0 => versions - 1,
+        (_, 1) if random.below(8) > 0 => 0,
+        _ => random.below(versions as u64) as usize,
     }
 }
 
@@ -134,7 +144,7 @@ fn nothing_stays(disk: &State) -> Result<(), Failure> {
     if left.is_empty() { Ok(()) } else { Err(format!("these files stay: {left:?}").into()) }
 }
 
-fn try_crash<P: Judged>(
+pub fn try_crash<P: Judged>(
     after: &str,
     left: &State,
     promises: &P,

@@ -3,7 +3,7 @@
 use kraft_model::{BrokerEpoch, TopicId, TopicPartition};
 use kraft_simulation::disk::{Damaged, Disk, Missing};
 
-use crate::explore::{Crash, crash_again};
+use crate::explore::{Crash, crash_again, samples, try_crash};
 use crate::process::{LARGE, Process};
 use crate::witness::{IDLE, T, Witness};
 
@@ -78,6 +78,26 @@ pub fn deletions(witness: &mut Witness) {
     }
 }
 
+/// The files are emptied while the process runs. A truncation in the later one makes entries of the earlier one void.
+pub fn releases(witness: &mut Witness) {
+    witness.use_journal();
+    witness.create(T);
+    (0..3).for_each(|_| witness.append(T, 1, 10));
+    witness.flush(T, |_| {});
+    witness.release_journal(|witness| {
+        witness.truncate(T, 2);
+        witness.append(T, 2, 10);
+    });
+    witness.flush(T, |_| {});
+    witness.append(T, 2, 10);
+    witness.release_journal(|_| {});
+    witness.create(IDLE);
+    witness.append(IDLE, 1, 10);
+    witness.flush(IDLE, |_| {});
+    witness.release_journal(|_| {});
+    witness.checkpoint();
+}
+
 /// The next process empties the journal.
 pub fn stops(witness: &mut Witness) {
     witness.use_journal();
@@ -94,6 +114,27 @@ pub fn stops(witness: &mut Witness) {
     witness.start(BrokerEpoch(7));
     witness.append(T, 1, 10);
     witness.flush(T, |_| {});
+}
+
+/// The session's file has reached the disk, and the boot id is the same, so only the journal shows what has happened.
+#[test]
+fn a_disk_that_returns_without_a_reboot_has_all_flushed_records() {
+    for story in [turns, held_up, truncations, deletions, releases] {
+        let mut witness = Witness::running(Missing::Nothing);
+        let session = kraft_storage::fs::open("/data/.kraft_session").unwrap();
+        session.sync_all().unwrap();
+        kraft_storage::sync_parent("/data/.kraft_session".as_ref()).unwrap();
+        let first = witness.history.moments().len();
+        story(&mut witness);
+        let moments = witness.history.moments().into_iter().enumerate().skip(first);
+        for (number, (moment, promises)) in moments.filter(|(_, (moment, _))| !moment.is_within) {
+            let random_seeds = (0..=samples()).map(|sample| sample + number as u64 * 10_000);
+            for crash in [0].into_iter().chain(random_seeds).map(Crash::LostCache) {
+                let judged = try_crash(&moment.after, &crash.apply(&moment.state), promises, crash);
+                judged.unwrap_or_else(|problem| panic!("{problem}"));
+            }
+        }
+    }
 }
 
 #[test]

@@ -31,6 +31,7 @@ pub const CONFIG: LogConfig = LogConfig {
     retention_bytes: -1,
     timestamp_after_max_ms: i64::MAX,
     flushes_before_ack: false,
+    notes_syncs: false,
 };
 
 /// The files of the journal take turns after 1 KiB.

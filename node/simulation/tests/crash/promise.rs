@@ -66,6 +66,8 @@ pub struct LogPromise {
     pub can_be_missing: bool,
     /// Whether the log must be missing after a kill.
     pub is_deleted: bool,
+    /// A replay may undo a truncation that no flush has followed, also after a kill.
+    pub is_journaled: bool,
 }
 
 impl LogPromise {
@@ -78,6 +80,7 @@ impl LogPromise {
             least_start: 0,
             can_be_missing: true,
             is_deleted: false,
+            is_journaled: false,
         }
     }
 
@@ -146,7 +149,8 @@ impl LogPromise {
     pub fn check(&self, found: &Content, is_complete: bool) -> Result<(), String> {
         let whole = [(self.settled, i64::MAX)];
         let required = if is_complete { &whole[..] } else { &self.flushes };
-        let since = required.first().map_or(0, |(version, _)| *version);
+        let last_flushed = self.flushes.first().map_or(0, |(version, _)| *version);
+        let since = if is_complete && !self.is_journaled { self.settled } else { last_flushed };
         let possible = &self.versions[since..];
         let latest_start = possible.iter().map(|version| version.start).max().unwrap_or(0);
         // Deleted records may return, and they may be compacted.

@@ -36,6 +36,7 @@ pub const STORIES: &[(&str, Story)] = &[
     ("retention and the journal", Story::Broker(|witness| journaled(witness, retention))),
     ("a restarted log and the journal", Story::Broker(|witness| journaled(witness, restart_log))),
     ("deleted logs and the journal", Story::Broker(journal::deletions)),
+    ("a journal that gives up its space", Story::Broker(journal::releases)),
     ("stops and the journal", Story::Broker(journal::stops)),
     ("votes", Story::Voter(vote)),
     ("metadata", Story::Voter(metadata)),

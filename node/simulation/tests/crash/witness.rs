@@ -123,8 +123,10 @@ impl Witness {
     }
 
     pub fn create(&mut self, id: TopicPartition) {
-        self.history.promise(|all| drop(all.logs.insert(id, LogPromise::new())));
         let config = self.config;
+        let mut promise = LogPromise::new();
+        promise.is_journaled = config.flushes_before_ack;
+        self.history.promise(|all| drop(all.logs.insert(id, promise)));
         self.running_process().create(id, config).unwrap();
         self.of(id, |log| log.can_be_missing = false);
     }
@@ -252,6 +254,21 @@ impl Witness {
     fn sync_segments(&mut self, id: TopicPartition, meanwhile: impl FnOnce(&mut Witness)) {
         let flush = self.begin_flush(id);
         self.run_flush(id, flush, meanwhile);
+    }
+
+    /// Lets the journal give up its files, as on a full disk, and changes the logs `meanwhile`.
+    pub fn release_journal(&mut self, meanwhile: impl FnOnce(&mut Witness)) {
+        self.look_at_journal();
+        meanwhile(self);
+        self.free_journal();
+        self.look_at_journal();
+    }
+
+    fn look_at_journal(&mut self) {
+        let manager = &self.running_process().manager;
+        for dir in manager.look_at_journals(|_| true) {
+            manager.release_journal(&dir).unwrap();
+        }
     }
 
     /// Syncs the logs for which the journal waits. The log [`IDLE`] leaves it waiting.

@@ -1,8 +1,9 @@
 //! A log directory: its owner, its lock, its checkpoints and how its last process ended.
 //!
 //! This file formats a directory and opens it as a [`LogDirectory`]. `session` notes in which boot of the system it was
-//! last used. `quorum_epoch` changes the quorum's epoch in a directory whose node is down.
+//! last used, and `lost_cache` checks that claim. `quorum_epoch` changes the quorum's epoch in a directory whose node is down.
 
+mod lost_cache;
 mod quorum_epoch;
 pub(crate) mod session;
 
@@ -247,14 +248,23 @@ pub fn read_meta(dir: &Path) -> Result<MetaProperties, StorageError> {
 }
 
 /// Whether all data of the last process in `dir` is still there: it stopped in an orderly way, or
-/// the computer has not been restarted since (L6). Does not lock the directory.
+/// the page cache has outlasted it (L6). Does not lock the directory.
 ///
 /// # Errors
 ///
 /// I/O errors.
 pub fn is_intact(dir: &Path) -> Result<bool, StorageError> {
     let marker = dir.join(CLEAN_SHUTDOWN);
-    Ok(fs::exists(&marker).context("look for", &marker)? || session::read(dir, SESSION)?.is_some())
+    Ok(fs::exists(&marker).context("look for", &marker)? || killed_session(dir)?.is_some())
+}
+
+/// The session of a process that has not stopped in an orderly way, if the page cache has outlasted it.
+fn killed_session(dir: &Path) -> Result<Option<Session>, StorageError> {
+    let session = session::read(dir, SESSION)?;
+    if session.is_some() && lost_cache::has_lost_cache(dir)? {
+        return Ok(None);
+    }
+    Ok(session)
 }
 
 /// Whether the next process in `dir` can report that no acknowledged record is lost (L6). Does not lock the directory.
@@ -289,7 +299,7 @@ pub struct LogDirectory {
     /// The broker epoch of the last process, if it stopped cleanly (L6).
     pub clean_stop: Option<BrokerEpoch>,
     /// The broker epoch of the last process, if all its data is still there: it stopped cleanly, or
-    /// the computer has not been restarted since (L6).
+    /// the page cache has outlasted it (L6).
     pub intact: Option<BrokerEpoch>,
     /// The broker epoch of the last process, if all records that it has acknowledged are still there.
     pub previous_epoch: Option<BrokerEpoch>,
@@ -316,11 +326,16 @@ impl LogDirectory {
         let clean_stop = durable::read_if_there(&marker)
             .context("read", &marker)?
             .and_then(|bytes| String::from_utf8(bytes).ok()?.trim().parse().ok().map(BrokerEpoch));
-        let intact = clean_stop.map(Session::from).or(session::read(dir, SESSION)?);
+        let intact = match clean_stop {
+            Some(epoch) => Some(Session::from(epoch)),
+            None => killed_session(dir)?,
+        };
         let flushed = session::read(dir, FLUSHED)?;
         let last =
             LastProcess { is_intact: intact.is_some(), has_flushed_before_ack: flushed.is_some() };
-        let session = intact.or(flushed).filter(|_| last.has_lost_nothing(Shipped));
+        // A disk that has lost its cache may show the session of an earlier process, because that file is not synced.
+        let latest = [flushed, intact].into_iter().flatten().max_by_key(|session| session.epoch);
+        let session = latest.filter(|_| last.has_lost_nothing(Shipped));
         Ok(LogDirectory {
             path: dir.to_owned(),
             properties,
@@ -349,6 +364,15 @@ impl LogDirectory {
             // The last process may have been of a release without a journal, and a missing one would now count as lost.
             Journal::prepare(&self.path)?;
             self.registered(epoch)?;
+        }
+        if self.intact.is_none() && session::read(&self.path, SESSION)?.is_some() {
+            tracing::warn!(
+                directory = %self.path.display(),
+                "the logs lack records that the journal has, so the disk has lost its cache; this start is one \
+                 after a power failure"
+            );
+            // The replay removes the evidence.
+            session::forget(&self.path, SESSION)?;
         }
         let marker = self.path.join(CLEAN_SHUTDOWN);
         if fs::exists(&marker).context("look for", &marker)? {

@@ -2,7 +2,7 @@
 //!
 //! | file | says | counts |
 //! |---|---|---|
-//! | [`SESSION`] | all that the process wrote is there | in the same boot: a kill leaves the page cache. It needs no fsync |
+//! | [`SESSION`] | all that the process wrote is there | in the same boot, unless the journal contradicts it: a kill leaves the page cache. It needs no fsync |
 //! | [`FLUSHED`] | all that the process acknowledged is on disk (`log.flush=before-ack`) | also after a power failure |
 //!
 //! While a process registers, the files also have its incarnation. If that process ends before it has stored its

@@ -8,6 +8,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
+use kraft_model::metadata::METADATA_TOPIC;
+
 use crate::descriptors::retry_for_descriptor;
 use crate::disk::dir_suffix::{DirSuffix, suffixed_name};
 use crate::error::{Context, StorageError};
@@ -129,4 +131,15 @@ mod tests {
         assert!(made.is_err_and(|error| error.is_full()));
         assert_eq!(fs::list(home.path()).expect("a directory"), [dir]);
     }
+}
+
+/// The topic and the partition in a directory's name, such as `orders-3`. `None` for the metadata
+/// log.
+pub(crate) fn topic_partition(name: &str) -> Option<(&str, i32)> {
+    let (topic, partition) = name.rsplit_once('-')?;
+    let is_number = !partition.is_empty() && partition.bytes().all(|byte| byte.is_ascii_digit());
+    if !is_number || topic.is_empty() || topic == METADATA_TOPIC {
+        return None;
+    }
+    Some((topic, partition.parse().ok()?))
 }

@@ -28,6 +28,16 @@ pub(crate) enum Entry<B> {
 }
 
 impl Entry<&[&[u8]]> {
+    /// The bytes of its text or its batches.
+    pub(super) fn content_bytes(&self) -> usize {
+        match *self {
+            Entry::Created { topic_name: pieces } | Entry::Appended { batches: pieces, .. } => {
+                pieces.iter().map(|piece| piece.len()).sum()
+            }
+            Entry::Truncated { .. } | Entry::Removed => 0,
+        }
+    }
+
     pub(super) fn put(&self, id: TopicPartition, into: &mut Vec<u8>) {
         into.put_u8(match self {
             Entry::Created { .. } => CREATED,
@@ -58,8 +68,10 @@ impl Entry<Bytes> {
         let entry = match kind {
             CREATED => Entry::Created { topic_name: take_bytes(from)? },
             APPENDED => {
-                let previous_epoch =
-                    Some(from.try_get_i32().ok()?).filter(|epoch| *epoch != NO_EPOCH);
+                let previous_epoch = match from.try_get_i32().ok()? {
+                    NO_EPOCH => None,
+                    epoch => Some(epoch),
+                };
                 Entry::Appended { previous_epoch, batches: take_bytes(from)? }
             }
             TRUNCATED => Entry::Truncated { to: Offset(from.try_get_i64().ok()?) },
@@ -72,10 +84,15 @@ impl Entry<Bytes> {
 
 fn put_pieces(pieces: &[&[u8]], into: &mut Vec<u8>) {
     into.put_u32(pieces.iter().map(|piece| piece.len() as u32).sum());
-    pieces.iter().for_each(|piece| into.put_slice(piece));
+    for piece in pieces {
+        into.put_slice(piece);
+    }
 }
 
 fn take_bytes(from: &mut Bytes) -> Option<Bytes> {
     let length = from.try_get_u32().ok()? as usize;
-    (length <= from.len()).then(|| from.split_to(length))
+    if length > from.len() {
+        return None;
+    }
+    Some(from.split_to(length))
 }

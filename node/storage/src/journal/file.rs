@@ -52,8 +52,14 @@ impl Header {
 
     fn parse(content: &[u8]) -> Option<Header> {
         let mut fields = content.strip_prefix(MAGIC)?;
-        let (tag, synced_length) = (fields.try_get_u64().ok()?, fields.try_get_u64().ok()?);
-        Some(Header { tag, synced_length }).filter(|header| content.starts_with(&header.bytes()))
+        let tag = fields.try_get_u64().ok()?;
+        let synced_length = fields.try_get_u64().ok()?;
+        let header = Header { tag, synced_length };
+        // This compares the checksum.
+        if !content.starts_with(&header.bytes()) {
+            return None;
+        }
+        Some(header)
     }
 }
 
@@ -78,10 +84,14 @@ impl Frame {
     fn at(content: &Bytes, position: usize, tag: u64) -> Option<Frame> {
         let header = content.get(position..position + FRAME_HEADER)?;
         let mut fields = header.strip_prefix(&tag.to_be_bytes())?;
-        let (number, length) = (fields.get_u64(), fields.get_u32() as usize);
+        let number = fields.get_u64();
+        let length = fields.get_u32() as usize;
         let entries = content.get(position + FRAME_HEADER..)?.get(..length)?;
-        (Frame::header(tag, number, entries) == header)
-            .then(|| Frame { number, entries: content.slice_ref(entries) })
+        // This compares the checksum.
+        if Frame::header(tag, number, entries) != header {
+            return None;
+        }
+        Some(Frame { number, entries: content.slice_ref(entries) })
     }
 }
 
@@ -113,17 +123,26 @@ pub(super) fn read(path: &Path) -> Result<Found, StorageError> {
         return Ok(Found { damage: Some("its header is wrong".to_owned()), ..Found::default() });
     };
     let [first_byte, ..] = tag.to_be_bytes();
-    let next_frame = |from: usize| {
-        let mut candidates = (from..content.len()).filter(|at| content[*at] == first_byte);
-        candidates.find_map(|at| Some((at, Frame::at(&content, at, tag)?)))
-    };
-    let (mut frames, mut end, mut first_gap) = (Vec::new(), HEADER as usize, None);
-    while let Some((at, frame)) = next_frame(end) {
-        first_gap = first_gap.or((at > end).then_some(end));
-        end = at + FRAME_HEADER + frame.entries.len();
-        frames.push(frame);
+    let mut frames = Vec::new();
+    let mut first_gap = None;
+    let mut end = HEADER as usize;
+    let mut position = end;
+    while position < content.len() {
+        let may_begin_frame = content[position] == first_byte;
+        if may_begin_frame && let Some(frame) = Frame::at(&content, position, tag) {
+            if position > end {
+                first_gap.get_or_insert(end);
+            }
+            end = position + FRAME_HEADER + frame.entries.len();
+            position = end;
+            frames.push(frame);
+        } else {
+            position += 1;
+        }
     }
-    let first_gap = first_gap.or((synced_length > end as u64).then_some(end));
+    if synced_length > end as u64 {
+        first_gap.get_or_insert(end);
+    }
     let damage = first_gap.map(|at| format!("what was synced at byte {at} is not there"));
     Ok(Found { frames, is_missing: false, damage })
 }
@@ -190,7 +209,9 @@ impl JournalFile {
         let header = Header::of_new_use();
         self.file.write_all_at(&header.bytes(), 0).context("write", &self.path)?;
         self.file.sync_data().map_err(|source| self.unflushed(source))?;
-        (self.header, self.end, self.is_spent) = (header, HEADER, false);
+        self.header = header;
+        self.end = HEADER;
+        self.is_spent = false;
         Ok(())
     }
 
@@ -212,7 +233,8 @@ impl JournalFile {
         let mut pieces = [&header[..], entries, &zeros].map(IoSlice::new);
         self.file.write_all_vectored_at(&mut pieces, self.end).context("write", &self.path)?;
         self.file.sync_data().map_err(|source| self.unflushed(source))?;
-        (self.end, self.size) = (end, self.size.max(end + room));
+        self.end = end;
+        self.size = self.size.max(end + room);
         Ok(())
     }
 

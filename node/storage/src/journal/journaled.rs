@@ -1,13 +1,13 @@
 //! How much of a log the journal of its directory makes durable.
 //!
 //! ```text
-//!   ──── synced in the segments ────┤ a gap ├──── in the journal ────┤
-//!                                 synced   from                     end
+//!   ──── synced in the segments ────┤ a gap ├──── in the journal ────┤ the log's end
 //! ```
 //!
 //! The journal helps only if there is no gap. A large batch leaves one, because it is not written twice. So does a
 //! truncation, because a replay only appends. The log then syncs its segments, and goes on with the journal afterwards.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use kraft_model::{Offset, TopicPartition};
@@ -15,42 +15,56 @@ use kraft_model::{Offset, TopicPartition};
 use super::{Commit, Entry, Journal, Outcome, Pin};
 use crate::error::StorageError;
 
+/// Whether the journal has all records of a log that its segments may lack on disk.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Coverage {
+    Whole,
+    /// It has only the records from this offset on. The gap closes when the segments are synced up to here.
+    GapBelow(Offset),
+}
+
+impl Coverage {
+    /// For a log that ends at `end`, and whose files have changes that no sync has covered. The next record is left out of
+    /// the journal, so that its flush syncs these changes, too.
+    pub(crate) fn after_next_record(end: Offset) -> Coverage {
+        Coverage::GapBelow(end.plus(1))
+    }
+}
+
 /// The link of a log to its journal.
 #[derive(Debug)]
 pub(crate) struct Journaled {
     journal: Arc<Journal>,
     id: TopicPartition,
-    /// The segments are on disk up to here.
-    synced: Offset,
-    /// All records from here on are in the journal, or on their way to it.
-    from: Offset,
+    coverage: Coverage,
     /// Counts the gaps, so that a commit from before one does not count.
     gaps: u64,
     /// Up to here a start finds the records, in the segments or in the journal.
     committed: Offset,
-    /// The files with entries of this log, each with the end of its last one.
-    pins: Vec<(Arc<Pin>, Offset)>,
+    pinned: Vec<PinnedFile>,
     /// The journal may have entries of this log, pinned or not.
     has_entries: bool,
     /// The log's creation or its last truncation. A flush of the segments includes that.
     last_change: Option<Commit>,
 }
 
+/// A file of the journal that has entries of the log.
+#[derive(Debug)]
+struct PinnedFile {
+    pin: Arc<Pin>,
+    /// The file is needed until the segments are synced up to here.
+    end: Offset,
+}
+
 impl Journaled {
-    /// For a log whose files are on disk up to `synced`, as far as that is known.
-    pub(crate) fn new(
-        journal: Arc<Journal>,
-        id: TopicPartition,
-        synced: Option<Offset>,
-    ) -> Journaled {
+    pub(crate) fn new(journal: Arc<Journal>, id: TopicPartition, coverage: Coverage) -> Journaled {
         Journaled {
             journal,
             id,
-            synced: synced.unwrap_or(Offset::ZERO),
-            from: synced.unwrap_or(Offset(1)),
+            coverage,
             gaps: 0,
             committed: Offset::ZERO,
-            pins: Vec::new(),
+            pinned: Vec::new(),
             has_entries: false,
             last_change: None,
         }
@@ -62,54 +76,62 @@ impl Journaled {
         id: TopicPartition,
         topic_name: Option<&str>,
     ) -> Journaled {
-        let last_change = Some(journal.add_name());
-        let mut log = Journaled { last_change, ..Journaled::new(journal, id, None) };
-        if let Some(name) = topic_name
-            && log.offer(&Entry::Created { topic_name: &[name.as_bytes()] }, name.len(), log.synced)
-        {
-            log.from = Offset::ZERO;
+        let creation = journal.add_name();
+        let mut log = Journaled::new(journal, id, Coverage::after_next_record(Offset::ZERO));
+        log.last_change = Some(creation);
+        if let Some(name) = topic_name {
+            let entry = Entry::Created { topic_name: &[name.as_bytes()][..] };
+            if log.offer(&entry, Offset::ZERO) {
+                log.coverage = Coverage::Whole;
+            }
         }
         log
     }
 
-    /// The segments have got these batches, with the offsets from `base` to `end`.
+    /// The segments have got these batches, which have these offsets.
     pub(crate) fn appended(
         &mut self,
         previous_epoch: Option<i32>,
         batches: &[&[u8]],
-        base: Offset,
-        end: Offset,
+        offsets: Range<Offset>,
     ) {
-        let size = batches.iter().map(|piece| piece.len()).sum();
-        if base < self.from || !self.offer(&Entry::Appended { previous_epoch, batches }, size, end)
-        {
-            self.leave_out(end);
+        let is_in_gap = matches!(self.coverage, Coverage::GapBelow(end) if offsets.start < end);
+        if is_in_gap || !self.offer(&Entry::Appended { previous_epoch, batches }, offsets.end) {
+            self.leave_out(offsets.end);
         }
     }
 
-    fn offer(&mut self, entry: &Entry<&[&[u8]]>, size: usize, end: Offset) -> bool {
-        let Some(pin) = self.journal.offer(self.id, entry, size) else { return false };
-        self.pins.pop_if(|(last, _)| Arc::ptr_eq(last, &pin));
-        self.pins.push((pin, end));
+    /// Returns whether the journal has taken the entry, after which the log ends at `end`.
+    fn offer(&mut self, entry: &Entry<&[&[u8]]>, end: Offset) -> bool {
+        let Some(pin) = self.journal.offer(self.id, entry) else { return false };
+        match self.pinned.last_mut() {
+            Some(last) if Arc::ptr_eq(&last.pin, &pin) => last.end = end,
+            _ => self.pinned.push(PinnedFile { pin, end }),
+        }
         self.has_entries = true;
         true
     }
 
-    /// The journal does not have all records below this offset.
-    pub(crate) fn leave_out(&mut self, below: Offset) {
-        self.from = self.from.max(below);
+    /// The journal lacks the last records of the log, which ends at `end`.
+    pub(crate) fn leave_out(&mut self, end: Offset) {
+        self.open_gap(Coverage::GapBelow(end));
+    }
+
+    fn open_gap(&mut self, coverage: Coverage) {
+        self.coverage = coverage;
         self.gaps += 1;
     }
 
-    /// The log keeps the records below `kept`, and continues at `end`. The next record is left out, so that its flush syncs this change.
+    /// The log keeps the records below `kept`, and continues at `end`.
     pub(crate) fn truncated(&mut self, kept: Offset, end: Offset) {
         if self.has_entries {
             self.last_change = Some(self.journal.add(self.id, &Entry::Truncated { to: kept }));
         }
-        (self.synced, self.committed) = (self.synced.min(kept), self.committed.min(kept));
-        self.pins.iter_mut().for_each(|(_, last)| *last = kept.min(*last));
-        self.from = end.plus(1);
-        self.gaps += 1;
+        self.committed = self.committed.min(kept);
+        for file in &mut self.pinned {
+            file.end = file.end.min(kept);
+        }
+        self.open_gap(Coverage::after_next_record(end));
     }
 
     /// The log's directory was renamed. The commit syncs that first, or a replay would find the log without its last records.
@@ -126,8 +148,10 @@ impl Journaled {
 
     /// A flush of the segments has reached this offset.
     pub(crate) fn segments_synced(&mut self, to: Offset) {
-        self.synced = self.synced.max(to);
-        self.pins.retain(|(_, last)| *last > to);
+        if matches!(self.coverage, Coverage::GapBelow(end) if end <= to) {
+            self.coverage = Coverage::Whole;
+        }
+        self.pinned.retain(|file| file.end > to);
     }
 
     pub(crate) fn committed(&self) -> Offset {
@@ -135,12 +159,15 @@ impl Journaled {
     }
 
     pub(crate) fn has_gap(&self) -> bool {
-        self.synced < self.from
+        self.coverage != Coverage::Whole
     }
 
-    /// For a log that ends at `end`.
+    /// For a log that ends at `end`. With a gap, no commit makes it durable.
     pub(crate) fn commit_job(&self, end: Offset) -> Option<CommitJob> {
-        (!self.has_gap()).then(|| CommitJob { commit: self.journal.commit(), end, gaps: self.gaps })
+        if self.has_gap() {
+            return None;
+        }
+        Some(CommitJob { commit: self.journal.commit(), end, gaps: self.gaps })
     }
 
     /// A job has ended, and the log now ends at `end`. Returns false if the journal had no room.
@@ -148,13 +175,13 @@ impl Journaled {
         match job.outcome {
             Outcome::Synced if job.gaps == self.gaps => self.committed = job.end,
             Outcome::Synced => {}
-            Outcome::NoRoom => self.leave_out(end.plus(1)),
+            Outcome::NoRoom => self.open_gap(Coverage::after_next_record(end)),
         }
         job.outcome == Outcome::Synced
     }
 
     pub(crate) fn pins(&self) -> impl Iterator<Item = &Pin> {
-        self.pins.iter().map(|(pin, _)| &**pin)
+        self.pinned.iter().map(|file| &*file.pin)
     }
 }
 
@@ -175,9 +202,9 @@ pub struct Committed {
 }
 
 impl CommitJob {
-    /// Whether [`CommitJob::run`] returns at once.
-    pub fn is_done(&self) -> bool {
-        self.commit.is_done()
+    /// Whether [`CommitJob::run`] has to wait for a sync.
+    pub fn waits_for_disk(&self) -> bool {
+        self.commit.waits_for_disk()
     }
 
     /// Waits for the disk.

@@ -15,12 +15,14 @@
 //! | `writer` | writes frames to the two files |
 //! | `replay` | reads what the last process has left |
 //! | `journaled` | how much of one log the journal covers |
+//! | `release` | when a journal with few writes is emptied |
 //!
-//! `manager::replaying` has its part in a start.
+//! `manager::replaying` has its part in a start. `docs/internals/durability.md` says what a power failure leaves at each step.
 
 mod entry;
 mod file;
 mod journaled;
+mod release;
 mod replay;
 #[cfg(test)]
 mod tests;
@@ -38,8 +40,10 @@ use crate::fs;
 use crate::limits::JournalLimits;
 use crate::state_files::durable;
 pub(crate) use entry::Entry;
-pub(crate) use journaled::Journaled;
 pub use journaled::{CommitJob, Committed};
+pub(crate) use journaled::{Coverage, Journaled};
+pub use release::JOURNAL_LOOK_INTERVAL;
+use release::{Phase, Release};
 pub(crate) use replay::{Appended, Replay};
 use writer::Writer;
 
@@ -87,6 +91,31 @@ struct State {
     is_writing: bool,
     /// After a failed write or sync, no later one counts.
     failure: Option<String>,
+    release: Release,
+}
+
+/// What one thread writes while it has the writer.
+struct Work {
+    /// `None` before [`Journal::begin`] and after [`Journal::close`].
+    writer: Option<Writer>,
+    entries: Vec<u8>,
+    has_new_names: bool,
+    /// The number of changes that are on disk afterwards.
+    changes: u64,
+    /// The most room to write in advance.
+    step: u64,
+}
+
+/// What a write does besides appending the pending entries.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Chore {
+    Nothing,
+    /// Notes in the header how long the present file is.
+    NoteLength,
+    /// Empties the earlier file, if nothing pins it.
+    ClearEarlier,
+    /// Lets the files change places although the present one is small, if nothing pins the earlier one.
+    Turn,
 }
 
 /// Makes the changes durable that were added to a journal before it was created.
@@ -105,9 +134,9 @@ pub(crate) enum Outcome {
 }
 
 impl Commit {
-    /// Whether [`Commit::run`] would not wait for the disk.
-    pub(crate) fn is_done(&self) -> bool {
-        self.journal.state().synced >= self.changes
+    /// Whether [`Commit::run`] has to wait for a sync.
+    pub(crate) fn waits_for_disk(&self) -> bool {
+        !fs::skips_syncs() && self.journal.state().synced < self.changes
     }
 
     /// Waits for the disk. Of the threads that wait at the same time, one syncs for all.
@@ -118,15 +147,19 @@ impl Commit {
         if state.synced >= self.changes {
             return Ok(Outcome::Synced);
         }
-        journal.write(state, |_| Ok(()))
+        journal.write(state, Chore::Nothing)
     }
 }
 
 impl Journal {
     /// A journal that takes no records yet.
     pub(crate) fn of(dir: Arc<Path>) -> Arc<Journal> {
-        let (state, is_free, has_turned) = Default::default();
-        Arc::new(Journal { dir, state, is_free, has_turned })
+        Arc::new(Journal {
+            dir,
+            state: Mutex::default(),
+            is_free: Condvar::new(),
+            has_turned: AtomicBool::new(false),
+        })
     }
 
     /// Creates the files that are missing, and empties the others. Call this when the segments have all entries on disk.
@@ -138,7 +171,9 @@ impl Journal {
     pub(crate) fn begin(&self, limits: JournalLimits) -> Result<(), StorageError> {
         let writer = Writer::open_empty(&self.dir)?;
         let mut state = self.state();
-        (state.writer, state.limits, state.room) = (Some(writer), limits, limits.file());
+        state.writer = Some(writer);
+        state.limits = limits;
+        state.room = limits.file();
         // The files may be new.
         state.has_new_names = true;
         Ok(())
@@ -151,27 +186,23 @@ impl Journal {
         self.commit_of(&state)
     }
 
-    /// Adds an entry with `size` bytes of content, unless it is large or there is no room. Its log must keep the pin until its
-    /// segments have the same on disk.
-    pub(crate) fn offer(
-        &self,
-        id: TopicPartition,
-        entry: &Entry<&[&[u8]]>,
-        size: usize,
-    ) -> Option<Arc<Pin>> {
+    /// Adds an entry, unless it is large or there is no room. Its log must keep the pin until its segments have the same on disk.
+    pub(crate) fn offer(&self, id: TopicPartition, entry: &Entry<&[&[u8]]>) -> Option<Arc<Pin>> {
+        let size = entry.content_bytes() as u64;
         let mut state = self.state();
-        let fits = (state.pending.len() + size) as u64 + JournalLimits::OVERHEAD <= state.room;
-        (fits && size as u64 <= state.limits.entry() || fs::skips_syncs()).then(|| {
-            state.add(id, entry);
-            Arc::clone(&state.present)
-        })
+        let frame_bytes = state.pending.len() as u64 + size + JournalLimits::OVERHEAD;
+        if size > state.limits.entry() || frame_bytes > state.room {
+            return None;
+        }
+        state.add(id, entry);
+        Some(Arc::clone(&state.present))
     }
 
     /// The directory of a log was created or renamed. The next commit syncs that.
     pub(crate) fn add_name(self: &Arc<Journal>) -> Commit {
         let mut state = self.state();
         state.has_new_names = true;
-        state.added += u64::from(!fs::skips_syncs());
+        state.added += 1;
         self.commit_of(&state)
     }
 
@@ -186,7 +217,25 @@ impl Journal {
 
     /// Commits, and notes how long the file is. A journal that has refused records looks for room again. Waits for the disk.
     pub(crate) fn checkpoint(&self) -> Result<(), StorageError> {
-        self.write(self.wait_while(|state| state.is_writing), Writer::note_length).map(drop)
+        self.write_when_free(Chore::NoteLength)
+    }
+
+    /// Call this once in each [`JOURNAL_LOOK_INTERVAL`]. Returns whether [`Journal::release`] has work.
+    pub(crate) fn look(&self, is_disk_full: bool) -> bool {
+        let mut state = self.state();
+        state.release.look(is_disk_full);
+        state.release.phase != Phase::NotDue && state.is_earlier_free()
+    }
+
+    /// Takes the next step towards empty files. Waits for the disk.
+    pub(crate) fn release(&self) -> Result<(), StorageError> {
+        let phase = self.state().release.phase;
+        if phase == Phase::Turn {
+            // The earlier file may have old frames behind its last ones, and pending entries belong into the present one.
+            self.write_when_free(Chore::ClearEarlier)?;
+            self.write_when_free(Chore::Turn)?;
+        }
+        self.write_when_free(Chore::ClearEarlier)
     }
 
     /// Empties the files at an orderly stop, when all logs are synced. Waits for the disk.
@@ -201,56 +250,42 @@ impl Journal {
         self.has_turned.swap(false, Ordering::AcqRel)
     }
 
-    /// Writes what is pending, and then calls `finish`. No lock is held while the disk works.
+    fn write_when_free(&self, chore: Chore) -> Result<(), StorageError> {
+        let state = self.wait_while(|state| state.is_writing);
+        self.write(state, chore)?;
+        Ok(())
+    }
+
+    /// Writes what is pending. No lock is held while the disk works.
     fn write(
         &self,
         mut state: MutexGuard<'_, State>,
-        finish: fn(&mut Writer) -> Result<(), StorageError>,
+        mut chore: Chore,
     ) -> Result<Outcome, StorageError> {
         if let Some(failure) = &state.failure {
             let source = io::Error::other(failure.clone());
             return Err(StorageError::Flush { path: self.dir.to_path_buf(), source });
         }
-        if state.turn_if_due() {
+        if !state.is_earlier_free() && matches!(chore, Chore::ClearEarlier | Chore::Turn) {
+            chore = Chore::Nothing;
+        }
+        match (chore, state.release.phase) {
+            (Chore::ClearEarlier, Phase::Clear) => state.release.phase = Phase::NotDue,
+            (Chore::Turn, _) => state.release.phase = Phase::Clear,
+            _ => {}
+        }
+        if chore == Chore::Turn || chore != Chore::ClearEarlier && state.is_turn_due() {
+            state.turn();
             self.has_turned.store(true, Ordering::Release);
         }
-        let (mut writer, added, step) = (state.writer.take(), state.added, state.limits.step());
-        let mut entries = std::mem::take(&mut state.pending);
-        let has_new_names = std::mem::take(&mut state.has_new_names);
-        state.room = state.room.saturating_sub(entries.len() as u64 + JournalLimits::OVERHEAD);
-        state.is_writing = true;
+        let mut work = state.begin_work();
         drop(state);
 
-        let written = self.sync_names(has_new_names).and_then(|()| match &mut writer {
-            Some(writer) => writer.append(&mut entries, step).and_then(|()| finish(writer)),
-            None => Ok(()),
-        });
+        let written = work.run(&self.dir, chore);
 
-        let mut state = self.state();
-        let used = writer.as_ref().map_or(u64::MAX, Writer::used);
-        (state.writer, state.is_writing) = (writer, false);
+        let outcome = self.state().end_work(work, written);
         self.is_free.notify_all();
-        match written {
-            Ok(()) => {
-                (state.synced, state.room) = (added, state.limits.file().saturating_sub(used));
-                Ok(Outcome::Synced)
-            }
-            Err(error) if error.is_full() => {
-                entries.append(&mut state.pending);
-                (state.pending, state.room) = (entries, 0);
-                Ok(Outcome::NoRoom)
-            }
-            Err(error) => {
-                (state.failure, state.room) = (Some(explain(&error)), 0);
-                Err(error)
-            }
-        }
-    }
-
-    /// Without the name of its directory, a log is not found after a power failure.
-    fn sync_names(&self, has_new_names: bool) -> Result<(), StorageError> {
-        let synced = if has_new_names { durable::sync_dir(&self.dir) } else { Ok(()) };
-        synced.map_err(|source| StorageError::Flush { path: self.dir.to_path_buf(), source })
+        outcome
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -263,25 +298,90 @@ impl Journal {
 }
 
 impl State {
-    /// A process that skips its syncs has no use for a second copy in the page cache.
     fn add(&mut self, id: TopicPartition, entry: &Entry<&[&[u8]]>) {
-        if !fs::skips_syncs() {
-            entry.put(id, &mut self.pending);
-            self.added += 1;
-        }
+        entry.put(id, &mut self.pending);
+        self.added += 1;
+        self.release.entry_added(matches!(entry, Entry::Removed));
+    }
+
+    /// Whether the segments have on disk all that the earlier file has.
+    fn is_earlier_free(&self) -> bool {
+        self.earlier.strong_count() == 0
+    }
+
+    fn is_turn_due(&self) -> bool {
+        let Some(writer) = &self.writer else { return false };
+        let logs = Arc::strong_count(&self.present) as u64;
+        writer.used() >= self.limits.turn(logs) && self.is_earlier_free()
     }
 
     /// The pending entries may go to the new file although they pin the old one, because that is always free first.
-    fn turn_if_due(&mut self) -> bool {
-        let logs = Arc::strong_count(&self.present) as u64;
-        let Some(writer) = &mut self.writer else { return false };
-        let is_due = writer.used() >= self.limits.turn(logs) && self.earlier.strong_count() == 0;
-        if is_due {
-            writer.turn();
-            let earlier = std::mem::take(&mut self.present);
-            earlier.is_earlier.store(true, Ordering::Release);
-            self.earlier = Arc::downgrade(&earlier);
+    fn turn(&mut self) {
+        let Some(writer) = &mut self.writer else { return };
+        writer.turn();
+        let earlier = std::mem::take(&mut self.present);
+        earlier.is_earlier.store(true, Ordering::Release);
+        self.earlier = Arc::downgrade(&earlier);
+    }
+
+    fn begin_work(&mut self) -> Work {
+        let entries = std::mem::take(&mut self.pending);
+        self.room = self.room.saturating_sub(entries.len() as u64 + JournalLimits::OVERHEAD);
+        self.is_writing = true;
+        Work {
+            writer: self.writer.take(),
+            entries,
+            has_new_names: std::mem::take(&mut self.has_new_names),
+            changes: self.added,
+            step: self.limits.step(),
         }
-        is_due
+    }
+
+    fn end_work(
+        &mut self,
+        mut work: Work,
+        written: Result<(), StorageError>,
+    ) -> Result<Outcome, StorageError> {
+        self.writer = work.writer;
+        self.is_writing = false;
+        self.room = 0;
+        match written {
+            Ok(()) => {
+                self.synced = work.changes;
+                if let Some(writer) = &self.writer {
+                    self.room = self.limits.file().saturating_sub(writer.used());
+                }
+                Ok(Outcome::Synced)
+            }
+            Err(error) if error.is_full() => {
+                work.entries.append(&mut self.pending);
+                self.pending = work.entries;
+                Ok(Outcome::NoRoom)
+            }
+            Err(error) => {
+                self.failure = Some(explain(&error));
+                Err(error)
+            }
+        }
+    }
+}
+
+impl Work {
+    fn run(&mut self, dir: &Path, chore: Chore) -> Result<(), StorageError> {
+        // Without the name of its directory, a log is not found after a power failure.
+        if self.has_new_names {
+            let unflushed = |source| StorageError::Flush { path: dir.to_owned(), source };
+            durable::sync_dir(dir).map_err(unflushed)?;
+        }
+        let Some(writer) = &mut self.writer else { return Ok(()) };
+        // This comes first, because it makes room on a full disk.
+        if chore == Chore::ClearEarlier {
+            writer.clear_earlier()?;
+        }
+        writer.append(&mut self.entries, self.step)?;
+        if chore == Chore::NoteLength {
+            writer.note_length()?;
+        }
+        Ok(())
     }
 }

@@ -17,7 +17,7 @@ use crate::error::StorageError;
 pub(crate) struct Appended {
     /// That of the record before them, if the log had one.
     previous_epoch: Option<i32>,
-    records: Records,
+    pub records: Records,
 }
 
 impl Appended {
@@ -27,9 +27,11 @@ impl Appended {
         let mut previous_epoch = self.previous_epoch;
         for (position, batch) in self.records.batches() {
             if batch.base == end {
-                let fits = previous_epoch.zip(last_epoch).is_none_or(|(one, other)| one == other);
+                if previous_epoch.is_some() && last_epoch.is_some() && previous_epoch != last_epoch {
+                    return None;
+                }
                 let bytes = self.records.bytes.slice(position..);
-                return fits.then_some(Records { bytes, base: end, ..self.records });
+                return Some(Records { bytes, base: end, ..self.records });
             }
             previous_epoch = Some(batch.leader_epoch.0);
         }
@@ -53,29 +55,37 @@ pub(crate) struct Replay {
 impl Replay {
     /// Reads the journal of a log directory.
     pub(crate) fn read(dir: &Path) -> Result<Replay, StorageError> {
-        let [one, other] = FILES.map(|name| Ok((name, file::read(&dir.join(name))?)));
-        let mut files = [one?, other?];
+        let mut files = Vec::new();
+        for name in FILES {
+            files.push((name, file::read(&dir.join(name))?));
+        }
         files.sort_by_key(|(_, found)| found.frames.first().map(|frame| frame.number));
-        let is_missing = files.iter().any(|(_, found)| found.is_missing);
-        let mut replay = Replay { is_missing, ..Replay::default() };
-        let mut next = None;
+        let mut replay = Replay::default();
+        let mut next_number = None;
         for (name, found) in files {
-            let mut problem = found.damage;
+            replay.is_missing |= found.is_missing;
+            if let Some(damage) = found.damage {
+                replay.note_damage(name, &damage);
+            }
             for Frame { number, entries } in found.frames {
-                if next.replace(number + 1).is_some_and(|next| next != number) {
-                    problem.get_or_insert_with(|| {
-                        format!("a frame before number {number} is not there")
-                    });
+                if next_number.is_some_and(|expected| expected != number) {
+                    let damage = format!("a frame before number {number} is not there");
+                    replay.note_damage(name, &damage);
                 }
+                next_number = Some(number + 1);
                 if replay.add(entries).is_none() {
-                    problem.get_or_insert_with(|| format!("frame {number} has a wrong entry"));
+                    replay.note_damage(name, &format!("frame {number} has a wrong entry"));
                 }
             }
-            replay.damage = replay.damage.or(problem.map(|problem| format!("{name}: {problem}")));
         }
         Ok(replay)
     }
 
+    fn note_damage(&mut self, file: &str, damage: &str) {
+        self.damage.get_or_insert_with(|| format!("{file}: {damage}"));
+    }
+
+    /// Applies the entries of a frame. `None` if one is not valid.
     fn add(&mut self, mut entries: Bytes) -> Option<()> {
         while !entries.is_empty() {
             let (id, entry) = Entry::take(&mut entries)?;
@@ -90,10 +100,17 @@ impl Replay {
                     self.logs.entry(id).or_default().push(Appended { previous_epoch, records });
                 }
                 Entry::Truncated { to } => truncate(self.logs.entry(id).or_default(), to),
-                Entry::Removed => drop(self.logs.remove(&id)),
+                Entry::Removed => {
+ self.logs.remove(&id);
+}
             }
         }
         Some(())
+    }
+
+    /// Whether the directory with this name is among the [new logs](Replay::new_logs).
+    pub(crate) fn is_new_log(&self, name: &str) -> bool {
+        self.created.get(name).is_some_and(|id| self.logs.contains_key(id))
     }
 
     /// The directories of the new logs that were not removed again, with their topics.

@@ -18,7 +18,7 @@ fn begun(dir: &Path) -> Arc<Journal> {
 
 fn offer(journal: &Journal, base: i64, size: usize) -> Option<Arc<Pin>> {
     let batch = Records::build(Offset(base), 1, 0, false, [&vec![7; size][..]].into_iter()).bytes;
-    journal.offer(ID, &Entry::Appended { previous_epoch: Some(1), batches: &[&batch] }, batch.len())
+    journal.offer(ID, &Entry::Appended { previous_epoch: Some(1), batches: &[&batch] })
 }
 
 fn size(dir: &Path) -> u64 {
@@ -99,4 +99,61 @@ fn only_batches_that_continue_a_log_are_replayed() {
     assert!(continues(5, Some(1)) && continues(5, None));
     assert!(!continues(5, Some(2)), "the log has other records before them");
     assert!(!continues(4, Some(1)) && !continues(6, Some(1)));
+}
+
+/// Looks at the journal as a broker does. Returns whether there was work.
+fn look(journal: &Journal, is_disk_full: bool) -> bool {
+    let has_work = journal.look(is_disk_full);
+    if has_work {
+        journal.release().expect("the disk works");
+    }
+    has_work
+}
+
+#[test]
+fn a_quiet_journal_gives_up_its_space_when_the_segments_are_synced() {
+    let dir = tempfile::tempdir().expect("a directory for the test");
+    let journal = begun(dir.path());
+    let empty = size(dir.path());
+    assert!((0..100).all(|_| !look(&journal, true)), "an empty journal syncs nothing");
+    let pin = offer(&journal, 0, 10).expect("there is room");
+    commit(&journal);
+    assert_eq!((1..100).find(|_| look(&journal, false)), Some(7), "after a quiet minute");
+    assert!(journal.take_turn() && pin.is_earlier());
+
+    assert!(!look(&journal, false));
+    let replay = Replay::read(dir.path()).expect("it is readable");
+    assert_eq!(replay.logs[&ID].len(), 1, "only the journal has this record on disk");
+
+    drop(pin);
+    assert!(look(&journal, false));
+    assert_eq!(size(dir.path()), empty);
+    assert!((0..100).all(|_| !look(&journal, false)));
+}
+
+#[test]
+fn a_deleted_log_and_a_full_disk_do_not_wait_for_a_quiet_minute() {
+    for is_disk_full in [false, true] {
+        let dir = tempfile::tempdir().expect("a directory for the test");
+        let journal = begun(dir.path());
+        let empty = size(dir.path());
+        offer(&journal, 0, 10);
+        if !is_disk_full {
+            journal.add(ID, &Entry::Removed);
+        }
+        assert!(look(&journal, is_disk_full));
+        assert_eq!(size(dir.path()), empty);
+    }
+}
+
+#[test]
+fn a_journal_with_few_writes_keeps_a_record_for_ten_minutes() {
+    let dir = tempfile::tempdir().expect("a directory for the test");
+    let journal = begun(dir.path());
+    let released = (0..100).find(|base| {
+        offer(&journal, *base, 1);
+        look(&journal, false)
+    });
+    assert_eq!(released, Some(60));
+    assert!(Replay::read(dir.path()).expect("it is readable").logs.is_empty());
 }

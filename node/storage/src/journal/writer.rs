@@ -58,12 +58,18 @@ impl Writer {
         self.present.note_length()
     }
 
-    /// Empties the files, the one with the older frames first.
-    pub(super) fn clear(mut self) -> Result<(), StorageError> {
+    /// Empties the earlier file.
+    pub(super) fn clear_earlier(&mut self) -> Result<(), StorageError> {
+        // Until its first new frame the present file has the oldest ones, which those of the earlier file may make void.
         if self.present.used() == 0 {
             self.present.clear()?;
         }
-        self.earlier.clear()?;
+        self.earlier.clear()
+    }
+
+    /// Empties the files, the one with the older frames first.
+    pub(super) fn clear(mut self) -> Result<(), StorageError> {
+        self.clear_earlier()?;
         self.present.clear()
     }
 }

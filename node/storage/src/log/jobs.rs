@@ -19,7 +19,7 @@ use crate::log::producers::aborted_checksums;
 use crate::log::producers::resume_point::ResumeJob;
 use crate::log::producers::snapshots::{self, Expired};
 use crate::log::producers::source::ProducerHeaders;
-use crate::state_files::checkpoint;
+use crate::state_files::{checkpoint, sync_notes};
 
 /// The size of an active segment from which a producer snapshot at a stop costs less than checking its batches at the start.
 const SNAPSHOT_WORTH: u64 = 128 << 10;
@@ -46,6 +46,8 @@ pub struct FlushJob {
     /// The producers that the snapshots leave out.
     expired: Option<Expired>,
     pub(crate) resume_point: Option<ResumeJob>,
+    /// See [`LogConfig::notes_syncs`](crate::LogConfig::notes_syncs).
+    notes_sync: bool,
 }
 
 /// The result of a successful flush job, for [`SegmentedLog::flushed_up_to`].
@@ -115,6 +117,9 @@ impl FlushJob {
             self.resume_point.map(|job| job.run(place, &self.limit, self.expired))
         {
             tracing::debug!(log = %place.dir().display(), %error, "no resume point was written");
+        }
+        if self.notes_sync {
+            sync_notes::write(place, self.end)?;
         }
         Ok(Flushed { end: self.end, limit: self.limit })
     }
@@ -244,6 +249,7 @@ impl SegmentedLog {
             limit: self.flush_limits.for_job(),
             expired: None,
             resume_point: None,
+            notes_sync: self.config.notes_syncs,
         }
     }
 
@@ -261,6 +267,7 @@ impl SegmentedLog {
             limit: self.flush_limits.for_job(),
             expired: None,
             resume_point: None,
+            notes_sync: false,
         }
     }
 

@@ -83,6 +83,8 @@ pub struct LogConfig {
     /// Acknowledgements must outlast a power failure. The log is then flushed when it is opened, so that
     /// [`kraft_model::log::Log::flushed`] is its end. Its appends go to the journal too, and a new start is synced at once.
     pub flushes_before_ack: bool,
+    /// Each flush leaves a note of how far it has reached, so that a local cluster can imitate a power failure.
+    pub notes_syncs: bool,
 }
 
 impl Default for LogConfig {
@@ -96,6 +98,7 @@ impl Default for LogConfig {
             retention_bytes: -1,
             timestamp_after_max_ms: 3_600_000,
             flushes_before_ack: false,
+            notes_syncs: false,
         }
     }
 }
@@ -332,10 +335,11 @@ impl SegmentedLog {
 
     /// Offers the journal the batches that follow the log's end.
     fn journal(&mut self, batches: &[&[u8]], end: Offset) {
-        let (previous_epoch, base) = (self.last_epoch(), self.end());
+        let previous_epoch = self.last_epoch();
+        let offsets = self.end()..end;
         match &mut self.journaled {
             Some(journaled) if self.config.flushes_before_ack => {
-                journaled.appended(previous_epoch, batches, base, end);
+                journaled.appended(previous_epoch, batches, offsets);
             }
             Some(journaled) => journaled.leave_out(end),
             None => {}

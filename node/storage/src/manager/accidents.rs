@@ -8,13 +8,15 @@ use kraft_model::Offset;
 
 use super::{changes, checked_offsets};
 use crate::directory::session;
+use crate::disk::log_path::topic_partition;
 use crate::disk::open_files::FileKind;
-use crate::error::{Context, StorageError};
+use crate::error::{Context, StorageError, is_damage};
 use crate::fs::{self, Mode};
 use crate::journal;
 use crate::read::headers::{Floor, locate};
+use crate::state_files::sync_notes::{self, Synced};
 use crate::view::segments;
-use crate::{Checkpoint, METADATA_LOG};
+use crate::Checkpoint;
 
 /// Lets the next process believe that the machine has restarted, so that it does not trust the page cache (L6).
 ///
@@ -25,37 +27,57 @@ pub fn pretend_reboot(dir: &Path) -> Result<(), StorageError> {
     session::forget(dir, session::SESSION)
 }
 
-/// Removes the records that only the page cache may have, and returns their bytes.
+/// Removes the records that no sync of their segments has covered, and returns their bytes. The journal stays as it is.
 ///
-/// These are the records of each last segment from the checkpointed recovery point on: full segments are synced at once. The
-/// topics that are `flushed` before their acknowledgements lose nothing.
+/// Returns `None`, and removes nothing, if the broker has not noted its syncs.
 ///
 /// # Errors
 ///
 /// I/O errors, and a damaged checkpoint.
-pub fn lose_unsynced_records(
-    dir: &Path,
-    flushed: impl Fn(&str) -> bool,
-) -> Result<u64, StorageError> {
-    let mut synced = Checkpoint::RecoveryPoint.read(dir)?;
-    let later = changes::read(dir, &[])?.entries;
-    synced.extend(later.into_iter().map(|(key, entry)| (key, entry.recovery_point)));
+pub fn lose_unsynced_records(dir: &Path) -> Result<Option<u64>, StorageError> {
+    let are_syncs_noted = sync_notes::are_complete(dir)?;
+    let mut recovery_points = Checkpoint::RecoveryPoint.read(dir)?;
+    for (key, entry) in changes::read(dir, &[])?.entries {
+        recovery_points.insert(key, entry.recovery_point);
+    }
     let mut lost_bytes = 0;
     for log in fs::list(dir).context("list", dir)? {
-        let Some(partition) = partition_in(&log).filter(|(topic, _)| !flushed(topic)) else {
-            continue;
-        };
-        let Some(last) = segments(&log)?.pop() else { continue };
-        let path = FileKind::Log.path(&log, last.0);
-        let file = fs::open(&path).context("open", &path)?;
+        let Some(partition) = partition_in(&log) else { continue };
+        if !are_syncs_noted {
+            return Ok(None);
+        }
+        let checkpointed = recovery_points.get(&partition).copied().unwrap_or(Offset::ZERO);
+        match sync_notes::read(&log)? {
+            Synced::Nothing => lost_bytes += cut_segments(&log, checkpointed)?,
+            Synced::Below(noted) => lost_bytes += cut_segments(&log, noted.max(checkpointed))?,
+            Synced::Unknown => {}
+        }
+    }
+    Ok(Some(lost_bytes))
+}
+
+/// Removes the batches of a log that end above `synced`, and returns their bytes.
+fn cut_segments(log: &Path, synced: Offset) -> Result<u64, StorageError> {
+    let mut lost_bytes = 0;
+    for base in segments(log)?.into_iter().rev() {
+        let path = FileKind::Log.path(log, base.0);
+        let file = fs::open_with(Mode::Write, &path).context("open", &path)?;
         let size = file.size().context("look at", &path)?;
-        let kept = match synced.get(&partition).copied().unwrap_or(Offset::ZERO) {
-            point if point <= last => 0,
-            point => locate(&file, size, Floor::START, point).context("read", &path)?,
+        let kept = if synced <= base {
+            0
+        } else {
+            match locate(&file, size, Floor::START, synced) {
+                Ok(position) => position,
+                // The kill has interrupted the first write behind the synced records.
+                Err(error) if is_damage(&error) => size,
+                Err(error) => return Err(error).context("read", &path),
+            }
         };
-        let shortened = fs::open_with(Mode::Write, &path).and_then(|file| file.set_len(kept));
-        shortened.context("shorten", &path)?;
+        file.set_len(kept).context("shorten", &path)?;
         lost_bytes += size - kept;
+        if base <= synced {
+            break;
+        }
     }
     Ok(lost_bytes)
 }
@@ -88,8 +110,9 @@ pub fn lose_all_logs(dir: &Path) -> Result<usize, StorageError> {
 
 /// The topic and the index of the partition whose log has this path.
 fn partition_in(path: &Path) -> Option<(String, i32)> {
-    let name =
-        path.file_name()?.to_str().filter(|name| *name != METADATA_LOG && fs::is_dir(path))?;
-    let (topic, index) = name.rsplit_once('-')?;
-    Some((topic.to_owned(), index.parse().ok()?))
+    if !fs::is_dir(path) {
+        return None;
+    }
+    let (topic, index) = topic_partition(path.file_name()?.to_str()?)?;
+    Some((topic.to_owned(), index))
 }

@@ -15,7 +15,7 @@ pub struct DirectoryState {
     pub path: PathBuf,
     /// The last stop was orderly: all records are on disk.
     pub was_clean: bool,
-    /// It has all records of the last process (L6): only a power failure loses records, not a kill.
+    /// It has all records of the last process (L6): a kill alone loses none.
     pub is_intact: bool,
 }
 
@@ -71,6 +71,8 @@ pub struct FoundLog {
     pub directory: Arc<Path>,
     /// The end of the last committed record that the log lacks after a power failure or damage, with its epoch.
     pub missing: Option<EpochEnd>,
+    /// The journal of its directory was damaged or missing after a power failure, so the log may lack its last records.
+    pub has_lost_journal: bool,
 }
 
 impl FoundLog {

@@ -7,10 +7,10 @@ use std::sync::Arc;
 
 use kraft_model::TopicPartition;
 use kraft_model::collect::IndirectSort;
-use kraft_model::metadata::METADATA_TOPIC;
 
 use super::found::{OpenError, io_error};
 use super::offsets::Key;
+use crate::disk::log_path::topic_partition;
 use crate::fs;
 use crate::{DirSuffix, read_topic, was_partition};
 
@@ -109,15 +109,6 @@ pub(super) fn none_twice<'a>(
         }
     }
     Ok(())
-}
-
-/// The topic and the partition in a directory's name, such as `orders-3`. `None` for the metadata
-/// log.
-fn topic_partition(name: &str) -> Option<(&str, i32)> {
-    let (topic, partition) = name.rsplit_once('-')?;
-    let is_number = !partition.is_empty() && partition.bytes().all(|byte| byte.is_ascii_digit());
-    (is_number && !topic.is_empty() && topic != METADATA_TOPIC)
-        .then_some((topic, partition.parse().ok()?))
 }
 
 /// Whether the segments of a partition contain anything.

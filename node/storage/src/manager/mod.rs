@@ -99,6 +99,27 @@ impl LogManager {
         self.directories.iter().filter(|directory| directory.journal.take_turn()).count() > 0
     }
 
+    /// Call this once in each [`JOURNAL_LOOK_INTERVAL`](crate::JOURNAL_LOOK_INTERVAL). Returns the directories for which
+    /// [`LogManager::release_journal`] has work.
+    pub fn look_at_journals(&self, is_full: impl Fn(&Path) -> bool) -> Vec<Arc<Path>> {
+        let mut due = Vec::new();
+        for directory in self.online() {
+            if directory.journal.look(is_full(&directory.path)) {
+                due.push(Arc::clone(&directory.path));
+            }
+        }
+        due
+    }
+
+    /// Lets the journal of a directory give up what no log needs. It may [turn](LogManager::take_journal_turn) for that. Waits
+    /// for the disk.
+    pub fn release_journal(&self, path: &Path) -> Result<(), OpenError> {
+        match self.online().find(|directory| *directory.path == *path) {
+            Some(directory) => directory.journal.release().map_err(|source| directory.failed(source)),
+            None => Ok(()),
+        }
+    }
+
     /// Empties the journals at an orderly stop, when all logs are flushed. Waits for the disk.
     pub fn close_journals(&self) -> Result<(), OpenError> {
         self.online().try_for_each(|at| at.journal.close().map_err(|source| at.failed(source)))
@@ -252,6 +273,7 @@ impl LogManager {
             producers: Producers::default(),
             ending: Vec::new(),
             missing: None,
+            has_lost_journal: false,
             directory: Arc::clone(&directory.path),
         };
         if let Some(committed) = committed {

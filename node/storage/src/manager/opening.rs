@@ -34,6 +34,7 @@ use super::mark::{Mark, committed_epoch};
 use super::offsets::Key;
 use super::replaying::Leftover;
 use crate::journal::{Appended, Journaled};
+use crate::state_files::sync_notes;
 use crate::state_files::truncation_notes::has_truncation_notes;
 use crate::{
     Damage, Hole, LogConfig, OpenState, PartitionLog, Recovery, SegmentedLog, StorageError, fs,
@@ -47,7 +48,7 @@ type Gone = BTreeMap<Key, OpenState>;
 struct Known<'a> {
     config: LogConfig,
     state: OpenState,
-    /// The records that a power failure may have taken from its segments.
+    /// The records that the journal has of it.
     journaled: &'a [Appended],
 }
 
@@ -82,6 +83,10 @@ impl LogManager {
     ///
     /// If a thread has panicked.
     pub fn open_all(&self, config: LogConfig, threads: usize) -> Result<Opened, OpenError> {
+        for directory in &self.directories {
+            let begun = sync_notes::begin(&directory.path, config.notes_syncs);
+            begun.map_err(|source| directory.failed(source))?;
+        }
         let journals = self.directories.iter().map(|directory| directory.read_journal());
         let journals: Vec<Leftover> = journals.collect::<Result<_, _>>()?;
         let listings = self.directories.iter().map(|directory| directory.list());
@@ -104,8 +109,11 @@ impl LogManager {
         let gone = self.directories.iter().zip(&listings);
         let gone: Vec<Gone> = gone.map(|(at, listing)| at.forget_missing(listing)).collect();
         losses.set_aside.extend(journals.iter().filter_map(|journal| journal.loss.clone()));
-        let is_damaged =
-            self.find_missing_logs(&listings, &gone, &mut losses) || !losses.set_aside.is_empty();
+        let lacks_logs = self.find_missing_logs(&listings, &gone, &mut losses);
+        if lacks_logs {
+            self.save_orphaned_records(&journals, &listings)?;
+        }
+        let is_damaged = lacks_logs || !losses.set_aside.is_empty();
         let lacks_checkpoints =
             self.directories.iter().any(|directory| directory.offsets().is_lost);
         let mut all = Opened { is_damaged, lacks_checkpoints, ..Opened::default() };
@@ -122,9 +130,11 @@ impl LogManager {
                 let flushes =
                     config.flushes_before_ack || journaled.is_some() || own.is_unreadable();
                 let config = LogConfig { flushes_before_ack: flushes, ..config };
-                let journaled = journaled.filter(|_| !directory.is_intact).unwrap_or_default();
+                let journaled = journaled.unwrap_or_default();
                 let known = Known { config, state, journaled };
-                let (found, recovery) = self.open(directory, partition_dir, known)?;
+                let (mut found, recovery) = self.open(directory, partition_dir, known)?;
+                directory.save_lacking(&found.log, journaled)?;
+                found.has_lost_journal = own.loss.is_some();
                 // Without a power failure only damage loses records, and it is unknown which ones.
                 let is_lost = recovery.damage.as_ref().is_some_and(|damage| {
                     directory.is_intact
@@ -174,6 +184,24 @@ impl LogManager {
         let own =
             &journals[self.directories.iter().take_while(|at| !Arc::ptr_eq(at, home)).count()];
         (own, own.of(id).or_else(|| journals.iter().find_map(|other| other.of(id))))
+    }
+
+    /// Saves the journals' records of the logs that are in no directory.
+    fn save_orphaned_records(
+        &self,
+        journals: &[Leftover],
+        listings: &[Listing],
+    ) -> Result<(), OpenError> {
+        let partition_dirs = listings.iter().flat_map(|listing| &listing.partition_dirs);
+        let found: BTreeSet<TopicPartition> = partition_dirs.map(|dir| dir.id).collect();
+        for (directory, journal) in self.directories.iter().zip(journals) {
+            for (id, journaled) in journal.logs() {
+                if !found.contains(&id) {
+                    directory.save_orphaned(id, journaled)?;
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Finds logs that are missing although a checkpoint contains them. Returns whether one of them
@@ -227,7 +255,7 @@ impl LogManager {
         let (mut log, recovery, ending, producers) =
             self.read(directory, partition_dir, known).map_err(failed)?;
         let journal = Arc::clone(&directory.journal);
-        log.join_journal(Journaled::new(journal, partition_dir.id, log.synced_end()));
+        log.join_journal(Journaled::new(journal, partition_dir.id, log.coverage_at_start()));
         report(&partition_dir.path, &recovery, log.holes());
         directory.count.fetch_add(1, Ordering::Relaxed);
         let checked = directory.offsets().checked(&partition_dir.key());
@@ -237,6 +265,7 @@ impl LogManager {
                 .is_some_and(|entry| entry.epoch == committed_epoch(&log, recovery.high_watermark));
         let mut found = FoundLog {
             missing: None,
+            has_lost_journal: false,
             topic: Arc::clone(&partition_dir.topic),
             producers,
             ending,

@@ -1,17 +1,18 @@
-//! The journal at a start. After a power failure the logs get its records. After a kill they have them, and only sync them.
-//! Then the journal is emptied.
+//! The journal at a start that is not clean. The logs get those of its records that continue them, and are synced. Any other
+//! batch that its log lacks is saved in a file. Only then is the journal emptied.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use kraft_model::TopicPartition;
+use kraft_model::log::Log;
 
 use super::directory::Directory;
 use super::found::{OpenError, io_error};
 use crate::directory::session;
 use crate::journal::{Appended, Replay};
-use crate::state_files::topic_file;
 use crate::state_files::truncation_notes::has_replaced_log;
-use crate::{fs, read_topic};
+use crate::state_files::{durable, topic_file};
+use crate::{PartitionLog, RecordBatch, fs, read_topic};
 
 /// An empty file which says that the journal was damaged, until the controller has the registration with that loss.
 const DAMAGED: &str = ".kraft_wal.damaged";
@@ -30,6 +31,11 @@ impl Leftover {
         self.replay.logs.get(&id).map(Vec::as_slice)
     }
 
+    /// The logs of which the journal has entries.
+    pub(super) fn logs(&self) -> impl Iterator<Item = (TopicPartition, &[Appended])> {
+        self.replay.logs.iter().map(|(id, journaled)| (*id, journaled.as_slice()))
+    }
+
     /// Whether it is unknown which logs depend on the journal.
     pub(super) fn is_unreadable(&self) -> bool {
         self.replay.damage.is_some()
@@ -39,9 +45,10 @@ impl Leftover {
 impl Directory {
     /// Reads the journal, and gives the new logs in it their `partition.metadata`.
     pub(super) fn read_journal(&self) -> Result<Leftover, OpenError> {
-        let replay = match self.was_clean {
-            true => Replay::default(),
-            false => Replay::read(&self.path).map_err(|source| self.failed(source))?,
+        let replay = if self.was_clean {
+            Replay::default()
+        } else {
+            Replay::read(&self.path).map_err(|source| self.failed(source))?
         };
         let evidence = self.path.join(DAMAGED);
         let failed = |source| io_error("write", &self.path, &evidence, source);
@@ -66,15 +73,70 @@ impl Directory {
             self.name_new_logs(&replay)?;
         }
         let is_lost = fs::exists(&evidence).map_err(failed)?;
-        Ok(Leftover { replay, loss: is_lost.then_some(evidence) })
+        Ok(Leftover { replay, loss: if is_lost { Some(evidence) } else { None } })
+    }
+
+    /// Saves the journal's batches that a log lacks after the replay, because damage or a gap comes before them.
+    pub(super) fn save_lacking(
+        &self,
+        log: &PartitionLog,
+        journaled: &[Appended],
+    ) -> Result<(), OpenError> {
+        let holes = log.holes();
+        let is_lacking = |batch: &RecordBatch| {
+            let is_in_hole = holes.iter().any(|hole| hole.within(batch.base, batch.end()).is_some());
+            is_in_hole || batch.end() > log.end()
+        };
+        self.save(&log.dir(), "", journaled, is_lacking)
+    }
+
+    /// Saves the journal's batches of a log whose directory is lost.
+    pub(super) fn save_orphaned(
+        &self,
+        id: TopicPartition,
+        journaled: &[Appended],
+    ) -> Result<(), OpenError> {
+        self.save(&self.path, &format!("{}-{}.", id.topic, id.partition), journaled, |_| true)
+    }
+
+    /// The file has the format of a segment, and its name has its first offset.
+    fn save(
+        &self,
+        dir: &Path,
+        prefix: &str,
+        journaled: &[Appended],
+        is_wanted: impl Fn(&RecordBatch) -> bool,
+    ) -> Result<(), OpenError> {
+        let mut first = None;
+        let mut content = Vec::new();
+        for Appended { records, .. } in journaled {
+            for (position, batch) in records.batches() {
+                if is_wanted(&batch) {
+                    first.get_or_insert(batch.base);
+                    content.extend_from_slice(&records.bytes[position..position + batch.size]);
+                }
+            }
+        }
+        let Some(first) = first else { return Ok(()) };
+        let path = dir.join(format!("{prefix}{:020}.log.journaled", first.0));
+        let written = durable::replace_file(&path, &content);
+        written.map_err(|source| io_error("write", &self.path, &path, source))?;
+        tracing::warn!(
+            file = %path.display(),
+            "records of the journal do not continue their log, and are kept in this file. Unless that log is \
+             reported as damaged or lost, they were never acknowledged. `kraft log dump --records` shows them"
+        );
+        Ok(())
     }
 
     /// A directory that has promised to lose nothing in a power failure had a journal.
     fn flaw_of(&self, replay: &Replay) -> Result<Option<String>, OpenError> {
         let promise = session::read(&self.path, session::FLUSHED);
         let has_promised = promise.map_err(|source| self.failed(source))?.is_some();
-        let lacks_file = replay.is_missing && has_promised;
-        Ok(replay.damage.clone().or(lacks_file.then(|| "a file is missing or empty".to_owned())))
+        if replay.damage.is_none() && replay.is_missing && has_promised {
+            return Ok(Some("a file is missing or empty".to_owned()));
+        }
+        Ok(replay.damage.clone())
     }
 
     /// A log that has replaced another one has a note, and is not in the journal before it has synced its own files.

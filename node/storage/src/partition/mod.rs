@@ -26,7 +26,7 @@ use crate::disk::log_path::{self, LogPath};
 use crate::disk::open_files::OpenFiles;
 use crate::error::{Context, StorageError};
 use crate::fs;
-use crate::journal::Appended;
+use crate::journal::{Appended, Coverage};
 use crate::log::jobs::{DeleteJob, FlushJob, Flushed};
 use crate::log::producers::aborted::AbortedTransaction;
 use crate::log::producers::resume_point::ResumePoints;
@@ -103,7 +103,7 @@ impl PartitionLog {
     }
 
     /// As [`PartitionLog::open`], for a log that has not read its directory yet. `found` is the topic in its
-    /// `partition.metadata`, and `journaled` are records that a power failure may have taken from it.
+    /// `partition.metadata`, and `journaled` are the records that the journal has of it.
     pub(crate) fn load(
         mut log: SegmentedLog,
         topic: TopicId,
@@ -147,9 +147,13 @@ impl PartitionLog {
         !self.log.truncation_notes.is_empty()
     }
 
-    /// The end of a log that was just opened, if all its files are on disk.
-    pub(crate) fn synced_end(&self) -> Option<Offset> {
-        (!self.metadata_is_unsynced).then(|| self.log.end())
+    /// For a log that was just opened: the new journal is enough if all its files are on disk.
+    pub(crate) fn coverage_at_start(&self) -> Coverage {
+        if self.metadata_is_unsynced {
+            Coverage::after_next_record(self.log.end())
+        } else {
+            Coverage::Whole
+        }
     }
 
     /// The segments have all records below on disk. After a power failure the log is scanned from here on.

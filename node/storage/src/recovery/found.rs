@@ -13,8 +13,8 @@ use crate::state_files::truncation_notes::TruncationNote;
 pub struct OpenState {
     /// The last stop was clean: everything is flushed, and the indexes are complete.
     pub clean: bool,
-    /// All data of the last process is there: it stopped in an orderly way, or the computer has not
-    /// been restarted since.
+    /// All data of the last process is there: it stopped in an orderly way, or the page cache has
+    /// outlasted it.
     pub intact: bool,
     /// Check all batches, not only those above the recovery point.
     pub scan_all: bool,

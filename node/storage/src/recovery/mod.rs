@@ -4,6 +4,7 @@
 mod damage;
 mod epochs;
 mod found;
+mod lost_cache;
 mod misnamed;
 mod names;
 mod resume;
@@ -28,6 +29,7 @@ use crate::segment::{ActiveSegment, Segment};
 use damage::{missing, remembered};
 use epochs::EpochReader;
 pub use found::{Damage, OpenState, Recovery, mark_as_reported};
+pub(crate) use lost_cache::has_lost_cache;
 use names::Names;
 
 pub(super) use names::segment_base;
@@ -56,7 +58,7 @@ impl SegmentedLog {
     }
 
     /// As [`SegmentedLog::open`], for a log that has not read its directory yet, and without a flush. `journaled` are the records
-    /// that a power failure may have taken from its segments.
+    /// that the journal has of it.
     pub(crate) fn load(
         self,
         state: OpenState,
@@ -91,7 +93,8 @@ impl SegmentedLog {
         } else if state.known_end() > state.log_start {
             recovery.damage = Some(missing(dir, state));
         }
-        if recovery.damage.is_none() && !set_aside.is_empty() {
+        let has_earlier_damage = !set_aside.is_empty();
+        if recovery.damage.is_none() && has_earlier_damage {
             recovery.damage = Some(remembered(&log, state, set_aside));
         }
         log.remove_void_snapshots(snapshots, state);
@@ -103,7 +106,11 @@ impl SegmentedLog {
         {
             log.roll();
         }
+        let synced = state.recovery_point.min(log.end());
         log.replay(journaled, &mut recovery)?;
+        if !has_earlier_damage {
+            log.forget_repaired_damage(state, &mut recovery)?;
+        }
         if has_aborted || recovery.with_markers.is_some() {
             recovery.indexes_rebuilt += log.load_aborted(recovery.with_markers)?;
         }
@@ -112,7 +119,7 @@ impl SegmentedLog {
             log.restart_at(log.start);
         }
         let is_whole = state.clean && recovery.scanned_bytes == 0 && recovery.damage.is_none();
-        log.flushed = if is_whole { log.end() } else { state.recovery_point.min(log.end()) };
+        log.flushed = if is_whole { log.end() } else { synced };
         log.flushed = log.flushed.max(log.start);
         // A killed process may not have synced the names of its segments, and the next flush counts for them.
         log.names_changed |= !is_whole;
@@ -144,6 +151,23 @@ impl SegmentedLog {
                 undated.context("date a segment in", &self.dir())?;
             }
             recovery.replayed_bytes += records.bytes.len() as u64;
+        }
+        Ok(())
+    }
+
+    /// Damage is no loss if the journal had all that it has taken, as after a write that was torn inside a sector.
+    fn forget_repaired_damage(
+        &self,
+        state: OpenState,
+        recovery: &mut Recovery,
+    ) -> Result<(), StorageError> {
+        let Some(damage) = &recovery.damage else { return Ok(()) };
+        let is_repaired = recovery.replayed_bytes > 0
+            && self.end() >= damage.former_end.max(state.high_watermark)
+            && !self.has_holes();
+        if is_repaired {
+            mark_as_reported(&damage.set_aside).context("rename files in", &self.dir())?;
+            recovery.damage = None;
         }
         Ok(())
     }

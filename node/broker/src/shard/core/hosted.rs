@@ -36,6 +36,29 @@ pub(crate) struct HostedReplica {
     pub commit_wait: CommitWait,
     /// The end of committed records that the log lacked after a power failure.
     pub missing: Option<EpochEnd>,
+    pub lost_journal: LostJournal,
+}
+
+/// Whether a partition may lack records because the journal of this replica was lost at the start.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum LostJournal {
+    /// The journal was whole, or the replica has caught up with another leader.
+    Harmless,
+    /// The replica is not in sync yet.
+    Undecided,
+    /// No replica was eligible, and this one has become the leader.
+    HasLed,
+}
+
+impl LostJournal {
+    /// The same after this change of the metadata.
+    pub(crate) fn after(self, partition: &Partition, me: NodeId) -> LostJournal {
+        match self {
+            LostJournal::Undecided if partition.leader == Some(me) => LostJournal::HasLed,
+            LostJournal::Undecided if partition.isr.contains(&me) => LostJournal::Harmless,
+            _ => self,
+        }
+    }
 }
 
 /// The result of a consumer's fetch from one partition. `plan` reads the records.
@@ -73,6 +96,15 @@ impl HostedReplica {
     pub(crate) fn lost_records(&self, me: NodeId) -> Option<Range<Offset>> {
         let is_in_sync = self.partition.leader.is_some() && self.partition.isr.contains(&me);
         self.log.lacks(self.missing.filter(|_| is_in_sync)?)
+    }
+
+    /// Whether no replica is known to have the records that only the lost journal of this one had.
+    pub(crate) fn misses_journal(&self) -> bool {
+        match self.lost_journal {
+            LostJournal::Harmless => false,
+            LostJournal::Undecided => self.partition.leader.is_none(),
+            LostJournal::HasLed => true,
+        }
     }
 
     /// The offsets for the checkpoints.

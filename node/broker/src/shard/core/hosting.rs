@@ -6,6 +6,7 @@ use kraft_model::replica::{Event, Replica, Start, View};
 use kraft_model::{Offset, Shipped, TopicPartition};
 use kraft_storage::{FoundLog, LogManager, OpenError, Stray};
 
+use super::hosted::LostJournal;
 use super::Core;
 use super::gauges::Gauges;
 use super::hosted::HostedReplica;
@@ -41,6 +42,7 @@ impl Core {
                 return;
             }
         }
+        let me = self.me();
         let Some(slot) = self.slots.get_mut(&id) else { return };
         if slot.settings != settings {
             slot.log.set_config(settings.log);
@@ -49,6 +51,7 @@ impl Core {
         let mirrors = Some(slot.settings.is_mirror).filter(|it| *it != slot.replica.is_mirror());
         let before = Gauges::of(slot);
         slot.partition = view.partition;
+        slot.lost_journal = slot.lost_journal.after(&view.partition, me);
 
         if is_new {
             self.repair_found_holes(id);
@@ -120,6 +123,8 @@ impl Core {
                 found
             }
         };
+        let lost_journal =
+            if found.has_lost_journal { LostJournal::Undecided } else { LostJournal::Harmless };
         let FoundLog { mut log, high_watermark, producers, ending, directory, missing, .. } = found;
         self.outside.aging.date_records(id, &mut log);
         if let Some(partition) = self.image.partition(id)
@@ -154,6 +159,7 @@ impl Core {
             resigned_for_full_disk: None,
             commit_wait: Default::default(),
             missing,
+            lost_journal,
         };
         self.slots.insert(id, slot);
         shift(&self.metrics.replicas, false, true);

@@ -37,9 +37,11 @@ impl Settings {
     /// controller uses too, such as `min.insync.replicas`, are in the view.
     pub(crate) fn of(topic: &str, image: &Image, config: &NodeConfig) -> Settings {
         let effective = Effective { image, config };
-        Settings::read(effective.flushes_before_ack(topic), |name| {
-            effective.topic_value(topic, name)
-        })
+        let flushes_before_ack = effective.flushes_before_ack(topic);
+        let mut settings =
+            Settings::read(flushes_before_ack, |name| effective.topic_value(topic, name));
+        settings.log.notes_syncs = config.faults.is_some();
+        settings
     }
 
     /// Reads the settings. `text` returns the value of a key.
@@ -75,6 +77,7 @@ impl Settings {
                     standard.timestamp_after_max_ms,
                 ),
                 flushes_before_ack,
+                notes_syncs: false,
             },
             max_message_bytes: number("max.message.bytes", 1_048_588).max(0) as usize,
             log_append_time: text("message.timestamp.type") == "LogAppendTime",

@@ -85,6 +85,8 @@ fn troubles(core: &Core) -> Vec<Trouble> {
         found.extend(holes.map(|hole| Trouble::Damaged { id, from: hole.from, to: hole.to }));
         if let Some(lost) = slot.lost_records(core.me()) {
             found.push(Trouble::Lost { id, from: lost.start, to: lost.end });
+        } else if slot.misses_journal() {
+            found.push(Trouble::LostJournal(id));
         }
         if slot.settings.is_mirror && slot.replica.is_leader() {
             found.push(Trouble::Loading(id));

@@ -14,6 +14,7 @@ use kraft_storage::{CommitJob, Committed, PartitionLog};
 use tokio::task::JoinHandle;
 
 use super::Upkeep;
+use super::journals::announce_turn;
 use super::segment_syncs::{Extent, SegmentSyncs, Urgency};
 use crate::shard::command::{Command, FlushedLog, UpkeepCommand};
 use crate::shard::core::Core;
@@ -40,9 +41,10 @@ enum Running {
 impl Flushes {
     /// An acknowledgement waits for this log.
     pub(super) fn want(&mut self, id: TopicPartition, log: &PartitionLog) {
-        match log.is_in_journal() {
-            true => drop(self.uncommitted.insert(id)),
-            false => self.segments.want(id, Urgency::Awaited, Extent::Everything),
+        if log.is_in_journal() {
+            self.uncommitted.insert(id);
+        } else {
+            self.segments.want(id, Urgency::Awaited, Extent::Everything);
         }
     }
 
@@ -94,7 +96,8 @@ impl Upkeep {
                 None => self.flushes.want(id, &slot.log),
             }
         }
-        let (is_done, handle) = (jobs.iter().all(|(.., job)| job.is_done()), core.handle.clone());
+        let waits_for_disk = jobs.iter().any(|(.., job)| job.waits_for_disk());
+        let handle = core.handle.clone();
         let commit = move || {
             let run = |(id, log, job): (_, _, CommitJob)| FlushedLog {
                 id,
@@ -106,11 +109,11 @@ impl Upkeep {
             handle.deliver(Command::Upkeep(UpkeepCommand::Committed(group)));
             worst
         };
-        self.flushes.commit = Some(if is_done {
+        self.flushes.commit = Some(if waits_for_disk {
+            Running::OnThread(kraft_platform::spawn_blocking(commit))
+        } else {
             commit();
             Running::Over
-        } else {
-            Running::OnThread(kraft_platform::spawn_blocking(commit))
         });
     }
 
@@ -129,7 +132,7 @@ impl Upkeep {
                 Err(failure) => core.fail(id, &failure),
             }
         }
-        announce_journal_turn(core);
+        announce_turn(&core.disks, &core.outside.router);
     }
 
     pub(super) fn flushed(&mut self, core: &mut Core, number: u64, group: Vec<FlushedLog>) {
@@ -158,7 +161,7 @@ impl Upkeep {
                 self.flushes.want(id, &slot.log);
             }
         }
-        announce_journal_turn(core);
+        announce_turn(&core.disks, &core.outside.router);
     }
 
     /// Syncs the segments of the logs that keep a journal from using its earlier file again.
@@ -166,15 +169,6 @@ impl Upkeep {
         let slots = core.slots.iter();
         for (id, _) in slots.filter(|(_, slot)| !slot.is_offline && slot.log.holds_up_journal()) {
             self.flushes.segments.want(*id, Urgency::Background, Extent::Everything);
-        }
-    }
-}
-
-/// All shards share a journal, and an idle one would not notice.
-fn announce_journal_turn(core: &Core) {
-    if core.disks.take_journal_turn() {
-        for shard in &core.outside.router.shards {
-            shard.deliver(Command::Upkeep(UpkeepCommand::JournalTurned));
         }
     }
 }

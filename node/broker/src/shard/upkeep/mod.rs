@@ -4,6 +4,7 @@ mod clean;
 mod deletions;
 mod flush;
 mod forced;
+mod journals;
 mod retention;
 mod segment_syncs;
 mod stop;
@@ -14,6 +15,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use kraft_model::TopicPartition;
+use kraft_storage::JOURNAL_LOOK_INTERVAL;
 use tokio::sync::Semaphore;
 
 use super::command::UpkeepCommand;
@@ -36,6 +38,8 @@ pub(crate) struct Upkeep {
     is_trimming: bool,
     /// When to measure the free space.
     space_at: Instant,
+    /// When to look at the journals. `None` in all shards but the first.
+    journals_at: Option<Instant>,
 }
 
 impl Upkeep {
@@ -50,6 +54,7 @@ impl Upkeep {
             forced: None,
             is_trimming: false,
             space_at: core.now,
+            journals_at: if core.is_first() { Some(core.now + JOURNAL_LOOK_INTERVAL) } else { None },
         }
     }
 
@@ -101,6 +106,7 @@ impl Upkeep {
         self.maintain(core);
         self.continue_forced(core);
         self.look_for_dirt(core);
+        self.look_at_journals(core);
     }
 
     pub(crate) fn next_due(&self, core: &Core) -> Option<Instant> {
@@ -108,6 +114,7 @@ impl Upkeep {
             core.metrics.space.is_full().then_some(self.space_at),
             self.schedule.next_due(!self.unsaved.is_empty()),
             self.cleaner.next_due(),
+            self.journals_at,
             self.forced.as_ref().map(|_| core.now + forced::LOOK),
         ];
         due.into_iter().flatten().min()

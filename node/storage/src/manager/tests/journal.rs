@@ -85,3 +85,44 @@ fn replayed_records_without_timestamps_do_not_age_by_the_clock_of_the_boot() {
         [0, confirmed, confirmed + week + 1000].map(|now| log.retention_start(now, SIX).ok());
     assert_eq!(starts, [Offset::ZERO, Offset::ZERO, SIX].map(Some));
 }
+
+#[test]
+fn a_start_replays_the_journal_although_the_directory_claims_to_be_intact() {
+    let home = after_power_failure(true);
+    let (_, opened) = open(home.path(), true);
+    assert_eq!((opened.logs[0].1.log.end(), opened.has_damage), (SIX, false));
+}
+
+#[test]
+fn a_write_that_was_torn_inside_a_sector_is_no_damage_if_the_journal_has_it() {
+    let home = after_power_failure(true);
+    edit(&home.path().join(SEGMENT), |bytes| *bytes.last_mut().expect("a batch") ^= 1);
+    let (_, opened) = open(home.path(), false);
+    assert_eq!((opened.logs[0].1.log.end(), opened.has_damage), (SIX, false));
+}
+
+#[test]
+fn the_records_of_a_lost_log_outlast_the_journal() {
+    let home = after_power_failure(true);
+    fs::remove_dir_all(home.path().join("t-0")).expect("it is there");
+    assert!(open(home.path(), true).1.is_damaged);
+    let saved = home.path().join(format!("{}-0.00000000000000000000.log.journaled", id(1).topic));
+    let saved = Records::parse(fs::read(saved).expect("they are saved").into());
+    assert_eq!(saved.map(|records| records.end), Ok(SIX));
+}
+
+#[test]
+fn records_behind_a_gap_outlast_the_journal() {
+    let home = tempfile::tempdir().expect("a directory for the test");
+    let disks = running(home.path());
+    let mut found = new(&disks, 1, LogConfig { flushes_before_ack: true, ..LogConfig::default() });
+    let large = Records::build(Offset::ZERO, -1, -1, false, [&[7; 200_000][..]].into_iter());
+    found.log.append_as_leader(LeaderEpoch(1), large);
+    found.log.append_as_leader(LeaderEpoch(1), without_timestamp());
+    disks.checkpoint(vec![mark_of(&mut found, 1)]).expect("they are written");
+    edit(&home.path().join(SEGMENT), Vec::clear);
+    assert_eq!(open(home.path(), false).1.logs[0].1.log.end(), Offset::ZERO);
+    let saved = fs::read(home.path().join("t-0/00000000000000000001.log.journaled"));
+    let saved = Records::parse(saved.expect("it is saved").into());
+    assert_eq!(saved.map(|records| records.base..records.end), Ok(Offset(1)..Offset(2)));
+}
