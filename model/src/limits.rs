@@ -1,6 +1,51 @@
 //! Bounds of the protocol's own collections, each with its reason. The node's bounds on frames,
 //! queues and connections are in `kraft-node`'s `limits.rs`.
 
+use std::panic::Location;
+
+use crate::Rules;
+
+/// What a model makes of a [`Limit`] that it lowers.
+pub const LOWERED: usize = 2;
+
+/// A number of items that a machine does not go beyond. A model can lower one to [`LOWERED`], and so explore the branches
+/// that otherwise only size reaches.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub enum Limit {
+    /// [`MAX_RECORDS_PER_BATCH`]
+    RecordsPerBatch,
+}
+
+impl Limit {
+    /// What it counts, in the plural.
+    pub fn items(self) -> &'static str {
+        match self {
+            Limit::RecordsPerBatch => "records in a batch",
+        }
+    }
+
+    #[inline]
+    pub fn value(self, rules: impl Rules) -> usize {
+        if rules.lowers(self) {
+            return LOWERED;
+        }
+        match self {
+            Limit::RecordsPerBatch => MAX_RECORDS_PER_BATCH,
+        }
+    }
+
+    /// Each call is a branch that some model must reach.
+    #[inline]
+    #[track_caller]
+    pub fn is_exceeded(self, count: usize, rules: impl Rules) -> bool {
+        let is_exceeded = count > self.value(rules);
+        if is_exceeded {
+            rules.note_exceeded(Location::caller());
+        }
+        is_exceeded
+    }
+}
+
 /// Voters of the quorum. Clusters have at most seven controllers, and one more while a controller
 /// is replaced.
 pub const MAX_VOTERS: usize = 8;

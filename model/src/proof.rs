@@ -18,7 +18,7 @@ use std::cell::Cell;
 pub const REFINES: &str = "each step is a step of the proof";
 
 /// A step that leaves a proof on purpose. Its theorem says nothing about the records from before such a step.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Departure {
     /// P5: no eligible replica is active, and a user has allowed the election of another one.
     UncleanElection,

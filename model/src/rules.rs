@@ -7,8 +7,11 @@
 
 use std::fmt::Debug;
 use std::hash::Hash;
+use std::panic::Location;
 #[cfg(feature = "inject")]
 use std::sync::atomic::{AtomicU16, Ordering::Relaxed};
+
+use crate::limits::Limit;
 
 /// Which bugs a machine has.
 pub trait Rules: Copy + Eq + Hash + Debug + Default + 'static {
@@ -21,6 +24,16 @@ pub trait Rules: Copy + Eq + Hash + Debug + Default + 'static {
     fn compares_logs(self) -> bool {
         true
     }
+
+    /// Whether this limit is [`LOWERED`](crate::limits::LOWERED).
+    #[inline(always)]
+    fn lowers(self, _: Limit) -> bool {
+        false
+    }
+
+    /// A limit is exceeded at this place in the code.
+    #[inline(always)]
+    fn note_exceeded(self, _: &'static Location<'static>) {}
 
     /// Whether the machine checks each of its steps against its [`proof`](crate::proof).
     #[inline]
@@ -231,6 +244,8 @@ bugs! {
     ElectionWipesElr = "election-wipes-elr",
     /// P6: a min.insync.replicas that falls to the size of the ISR clears the ELR.
     MinIsrKeepsElr = "min-isr-keeps-elr",
+    /// P6: a lower min.insync.replicas ends only the ELRs that are stale, also if they are more than a batch can name.
+    LargeChangeClearsAllElrs = "large-change-clears-all-elrs",
     /// P7: a reassignment is cancelled only if enough other replicas have every acknowledged
     /// record.
     CancelBelowMinIsr = "cancel-below-min-isr",

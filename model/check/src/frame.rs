@@ -1,5 +1,6 @@
 //! What all models have in common: their implementation of stateright's [`Model`], and their tables of properties.
 
+use kraft_model::limits::LOWERED;
 use stateright::{Model, Property};
 
 /// Whether a state of the model meets a condition.
@@ -82,6 +83,14 @@ pub(crate) fn after_given<A>(prelude: &[A]) -> String {
     match prelude.len() {
         0 => String::new(),
         count => format!(", after {count} given steps"),
+    }
+}
+
+/// The end of the bounds of a model that lowers a limit.
+pub(crate) fn lowered_limit(rules: crate::Mutated) -> String {
+    match rules.lowered {
+        Some(limit) => format!(", at most {LOWERED} {}", limit.items()),
+        None => String::new(),
     }
 }
 

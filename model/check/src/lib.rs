@@ -25,6 +25,7 @@ mod count;
 mod counterexample;
 pub mod damage;
 pub mod durability;
+pub mod exceeded;
 mod explore;
 mod explorer;
 mod fingerprints;
@@ -81,7 +82,9 @@ pub use value::Value;
 use std::fmt::Debug;
 use std::hash::Hash;
 use std::net::SocketAddr;
+use std::panic::Location;
 
+use kraft_model::limits::Limit;
 use kraft_model::{Bug, Rules};
 
 use scene::Scene;
@@ -93,15 +96,22 @@ pub struct Mutated {
     pub bug: Option<Bug>,
     /// No logs are compared ([`Rules::compares_logs`]).
     pub is_kafka: bool,
+    /// The limit that is 2 ([`Rules::lowers`]).
+    pub lowered: Option<Limit>,
 }
 
 impl Mutated {
-    pub const SHIPPED: Mutated = Mutated { bug: None, is_kafka: false };
-    pub(crate) const KAFKA: Mutated = Mutated { bug: None, is_kafka: true };
+    pub const SHIPPED: Mutated = Mutated { bug: None, is_kafka: false, lowered: None };
+    pub(crate) const KAFKA: Mutated = Mutated { is_kafka: true, ..Mutated::SHIPPED };
 
     /// The shipped rules with this bug.
     pub const fn with(bug: Bug) -> Mutated {
-        Mutated { bug: Some(bug), is_kafka: false }
+        Mutated { bug: Some(bug), ..Mutated::SHIPPED }
+    }
+
+    /// These rules with a limit of 2.
+    pub const fn lowering(self, limit: Limit) -> Mutated {
+        Mutated { lowered: Some(limit), ..self }
     }
 }
 
@@ -114,6 +124,15 @@ impl Rules for Mutated {
     #[inline]
     fn compares_logs(self) -> bool {
         !self.is_kafka
+    }
+
+    #[inline]
+    fn lowers(self, limit: Limit) -> bool {
+        self.lowered == Some(limit)
+    }
+
+    fn note_exceeded(self, place: &'static Location<'static>) {
+        exceeded::note(place);
     }
 
     #[inline]

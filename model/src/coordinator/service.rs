@@ -7,7 +7,7 @@ use std::hash::Hash;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::limits::{MAX_BATCH_BYTES, MAX_RECORDS_PER_BATCH};
+use crate::limits::{Limit, MAX_BATCH_BYTES, MAX_RECORDS_PER_BATCH};
 use crate::{Bug, Epoch, Offset, Rules, variants};
 
 use super::fold::Fold;
@@ -198,7 +198,10 @@ impl<S: Service, R: Rules> Step<'_, S, R> {
     pub fn append(&mut self, records: Vec<RecordOf<S>>) {
         let mut left = records.into_iter();
         while !left.as_slice().is_empty() {
-            let count = fitting::<S>(left.as_slice()).max(1);
+            let mut count = fitting::<S>(left.as_slice()).max(1);
+            if Limit::RecordsPerBatch.is_exceeded(count, self.rules) {
+                count = Limit::RecordsPerBatch.value(self.rules);
+            }
             let records: Vec<_> = left.by_ref().take(count).collect();
             let base = self.latest.end();
             for (index, record) in (0..).zip(&records) {
@@ -210,6 +213,22 @@ impl<S: Service, R: Rules> Step<'_, S, R> {
             }
             self.fx.push(Effect::Append { base, records });
         }
+    }
+
+    /// The number of effects so far, for [`Step::batches_since`].
+    pub(crate) fn effect_count(&self) -> usize {
+        self.fx.len()
+    }
+
+    /// The batches that were appended since there were so many effects.
+    pub(crate) fn batches_since(
+        &self,
+        effect_count: usize,
+    ) -> impl Iterator<Item = &[RecordOf<S>]> {
+        self.fx[effect_count..].iter().filter_map(|effect| match effect {
+            Effect::Append { records, .. } => Some(records.as_slice()),
+            _ => None,
+        })
     }
 
     /// Responds to a request of this step or an earlier one, when all records on which the response

@@ -16,6 +16,7 @@ mod conceal;
 pub mod config;
 pub mod confirmation;
 mod controller;
+mod departures;
 mod event;
 mod features;
 mod image;
@@ -44,6 +45,7 @@ pub use controller::{
     Controller, ControllerDefaults, MAX_ELECTIONS_PER_PASS, MetadataService, ReportedEnd, Start,
     check_topic_name, replace_process,
 };
+pub use departures::Departures;
 pub use event::{Effect, Effects, Event, Fenced, Notice, Timer};
 pub use features::{Feature, METADATA_VERSION, TRANSACTION_FEATURE};
 pub use image::{Broker, Configs, Image, Partitions, Topic};

@@ -22,6 +22,7 @@
 //! state after it ([`AnyMachine`]). [`Merged`] does this for several recordings.
 
 mod codec;
+mod departures;
 mod entry;
 mod frame;
 mod machines;
@@ -36,6 +37,7 @@ pub use crate::traced::{
     Answer, BatchSummary, ExtentLog, LogState, Mark, OptionalLog, RecordedLog, Replayable, Traced,
 };
 pub use codec::{DecodeError, EncodeError};
+pub use departures::ReplayedDepartures;
 pub use entry::{Entry, Header, Outcome};
 pub use frame::{FORMAT, ReadError, begin_file};
 pub use machines::{AnyMachine, Input, Output, Start, WithLog};

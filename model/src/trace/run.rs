@@ -111,6 +111,8 @@ pub enum ReplayedEntry {
         output: Output,
         /// How the results differ from the recorded ones, if they do.
         divergence: Option<Divergence>,
+        /// How the step has left a proof on purpose, if it has.
+        departure: Option<proof::Departure>,
     },
     /// The machine's log failed in this step. Its effects were not carried out, and the machine has
     /// no later steps.
@@ -308,7 +310,9 @@ impl<R: Rules> Replay<R> {
                     got: 0,
                 });
                 let divergence = compare(effects, state, &stepped).or(unproved);
-                Ok(replayed(name, ReplayedEntry::Stepped { input, output, divergence }, running))
+                let departure = findings.departure;
+                let stepped = ReplayedEntry::Stepped { input, output, divergence, departure };
+                Ok(replayed(name, stepped, running))
             }
             Entry::End { why, .. } => {
                 self.ended = Some(why);

@@ -3,6 +3,7 @@
 //! This program uses the machines as the library has compiled them. A unit test that steps a machine
 //! compiles it a second time.
 
+mod all_changes;
 mod broker;
 mod controller;
 mod fetchers;

@@ -278,6 +278,7 @@ impl Cluster {
         counts.insert("read records", self.workload.borrow().history.read_records() as u64);
         counts.insert("metadata records", self.judge.metadata_records());
         counts.insert("moves of the balancer", self.judge.auto_moves());
+        counts.insert("departures from the proof", self.judge.departures());
         counts.insert("steps", self.judge.steps());
         counts.insert("simulated seconds", clock::elapsed().as_secs());
         counts

@@ -7,7 +7,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 /// The counters that are not faults.
-const RESULTS: [&str; 6] = [
+const RESULTS: [&str; 7] = [
+    "departures from the proof",
     "moves of the balancer",
     "steps",
     "simulated seconds",

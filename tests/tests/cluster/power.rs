@@ -132,8 +132,7 @@ fn the_journal_gives_up_the_records_of_a_deleted_topic() {
     produce(&kafka, "people", 50);
     produce(&kafka, "other", 1);
     kafka.run("topics delete people --yes");
-    let limit = Duration::from_secs(75);
-    kraft_tests::wait::within(limit, "the journal has only its headers", || {
+    eventually("the journal has only its headers", || {
         (journal_bytes(&kafka.data(1)) == 1024).then_some(())
     });
     kafka.run("kill 1 --power-failure");

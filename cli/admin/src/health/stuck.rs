@@ -190,13 +190,13 @@ fn losses(mut lost: Vec<StuckOffsets>) -> Option<Finding> {
 
 /// No checkpoint tells which records were only in the journal.
 fn lost_journal(broker: i32, partitions: &BTreeSet<&PartitionName>) -> Finding {
-    let partitions: Vec<String> = partitions.iter().copied().map(named).collect();
     let problem = format!(
         "broker {broker} has lost its journal in a power failure, so the last acknowledged records of {} may be lost",
-        some(&partitions)
+        some(partitions.iter().copied())
     );
     let next = "start the brokers that are down, because they may have the records. If none has, write the records \
                 of the last minutes again from their source. This is shown until the broker restarts";
+    let partitions = partitions.iter().copied().map(named).collect();
     Finding { partitions, ..finding("journal-lost", problem, next) }
 }
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use kraft_model::trace::{Recorded, Replay, ReplayedEntry, RunError};
-use kraft_output::{self as output, Failure, OutputArgs, grouped, table};
+use kraft_model::trace::{Recorded, Replay, ReplayedDepartures, ReplayedEntry, RunError};
+use kraft_output::{self as output, Failure, OutputArgs, counted, grouped, table};
 use serde::Serialize;
 
 use super::fold::fold;
@@ -20,6 +20,16 @@ struct Report {
     recordings: Vec<Recording>,
     divergence: Option<Divergence>,
     damage: Option<String>,
+    departures: Vec<Departure>,
+}
+
+/// The steps of one kind that have left the proofs on purpose.
+#[derive(Serialize)]
+struct Departure {
+    what: &'static str,
+    steps: u64,
+    /// The traces have all decisions of the controllers, and no reason for these steps.
+    unexplained: bool,
 }
 
 /// One thread's recording of one run of a node.
@@ -60,16 +70,18 @@ pub(super) fn run(args: &ReplayArgs, output: OutputArgs) -> Result<(), Failure> 
     }
     let report = replay(&recordings, args.until);
     output.answer(&report, text)?;
-    match (&report.divergence, &report.damage) {
-        (None, None) => Ok(()),
-        _ => Err(Failure::Violation),
+    let has_unexplained = report.departures.iter().any(|departure| departure.unexplained);
+    if report.divergence.is_some() || report.damage.is_some() || has_unexplained {
+        return Err(Failure::Violation);
     }
+    Ok(())
 }
 
 fn replay(recordings: &[Recorded], until: Option<u64>) -> Report {
     let mut timeline = Timeline::new(recordings);
     let mut counts: BTreeMap<_, (u64, u64, usize)> = BTreeMap::new();
     let (mut divergence, mut damage, mut steps) = (None, None, 0);
+    let mut departures = ReplayedDepartures::default();
     while until.is_none_or(|until| timeline.position() < until) {
         let entry = match timeline.next() {
             Some(Ok(entry)) => entry,
@@ -80,6 +92,7 @@ fn replay(recordings: &[Recorded], until: Option<u64>) -> Report {
             None => break,
         };
         let replayed = &entry.entry;
+        departures.note(replayed);
         let count = counts.entry((replayed.incarnation, replayed.thread.to_string())).or_default();
         count.0 += 1;
         match &replayed.what {
@@ -104,7 +117,22 @@ fn replay(recordings: &[Recorded], until: Option<u64>) -> Report {
         })
         .collect();
     let machines = recordings.iter().map(|it| it.machines).sum();
-    Report { entries: timeline.position(), steps, machines, recordings, divergence, damage }
+    let entries = timeline.position();
+    let departures = list_departures(&departures);
+    Report { entries, steps, machines, recordings, divergence, damage, departures }
+}
+
+fn list_departures(replayed: &ReplayedDepartures) -> Vec<Departure> {
+    let unexplained = replayed.unexplained();
+    let mut listed = Vec::new();
+    for (&kind, &steps) in replayed.departures.counts() {
+        listed.push(Departure {
+            what: kind.describe(),
+            steps,
+            unexplained: unexplained == Some(kind),
+        });
+    }
+    listed
 }
 
 fn recording(replay: &Replay, (entries, steps, machines): (u64, u64, usize)) -> Recording {
@@ -163,6 +191,16 @@ fn text(report: &Report) -> String {
         (Some(found), _) => text += &divergence_text(found),
         (None, Some(damage)) => {
             text += &format!("DAMAGED after {steps} steps: {damage}\n");
+        }
+    }
+    for Departure { what, steps, unexplained } in &report.departures {
+        let steps = counted(*steps as usize, "step");
+        if *unexplained {
+            text += &format!(
+                "UNEXPLAINED: {steps} left the proof without a loss or an order: {what}\n"
+            );
+        } else {
+            text += &format!("{steps} left the proof on purpose: {what}\n");
         }
     }
     text

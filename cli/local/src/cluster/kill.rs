@@ -113,7 +113,8 @@ impl Killed {
 
     fn suffer(&mut self, accident: Accident, config: &NodeConfig) -> Result<(), Failure> {
         let id = self.id;
-        let failure = || Failure::new(format!("node {id} is killed, but its logs cannot be changed"));
+        let failure =
+            || Failure::new(format!("node {id} is killed, but its logs cannot be changed"));
         if self.process.is_alive() {
             return Err(failure().because("its process has not ended yet").next("try again"));
         }

@@ -28,8 +28,10 @@ impl ControllerModel {
             stop: Stop::Clean,
             stopping: false,
         };
-        let shipped =
-            ControllerModel { rules: Mutated { bug: None, ..self.rules }, ..self.clone() };
+        let shipped = ControllerModel {
+            rules: Mutated { bug: None, lowered: None, ..self.rules },
+            ..self.clone()
+        };
         let state = State {
             machine: Shared::new(shipped.controller()),
             tail: Shared::new(Vec::new()),

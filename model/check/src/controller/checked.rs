@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 
+use crate::frame::lowered_limit;
 use crate::scene::Scene;
 use crate::{Checked, StepCheck};
 
@@ -45,7 +46,7 @@ impl Checked for ControllerModel {
             0 => write!(text, ", committed at once"),
             lag => write!(text, ", at most {lag} batches uncommitted"),
         };
-        text
+        text + &lowered_limit(self.rules)
     }
 
     fn describe_step(&self, before: &State, action: &Action, after: &State) -> String {
@@ -64,9 +65,11 @@ impl Checked for ControllerModel {
         invariants::rule(property)
     }
 
-    /// Its brokers may lose more than the theorem allows.
+    /// Only more losses than the theorem allows, or an order, are a reason to leave the proof.
     fn step_check(&self) -> StepCheck {
-        StepCheck::MayDepart
+        let Budget { outages, losses, new_disks, unregistrations, unclean, .. } = self.left;
+        let has_loss = outages + losses + new_disks + unregistrations > 0;
+        if has_loss || unclean > 0 { StepCheck::MayDepart } else { StepCheck::Strict }
     }
 }
 

@@ -1,6 +1,7 @@
 //! The configurations of the model, and their bounds.
 
 use crate::{Configuration, Mutated, Tier, configuration};
+use kraft_model::limits::Limit;
 use kraft_model::metadata::partition::Policy;
 use kraft_model::metadata::{ControllerDefaults, Image, Partition};
 use kraft_model::{ClusterId, TopicPartition};
@@ -257,6 +258,41 @@ pub(crate) const LIVENESS: ControllerModel = ControllerModel {
     ..NO_FAULTS
 };
 
+const SMALL_BATCHES: Mutated = Mutated::KAFKA.lowering(Limit::RecordsPerBatch);
+
+/// A lower min.insync.replicas for the first topic ends more ELRs than a batch can name. That of the second topic still counts.
+pub(super) const MANY_ELRS: ControllerModel = ControllerModel {
+    name: "controller-many-elrs",
+    rules: SMALL_BATCHES,
+    topics: &[&[&[1, 2, 3], &[2, 3, 1]], &[&[3, 1, 2]]],
+    min_isrs: &[1],
+    left: Budget { fences: 2, configs: 1, ..NO_EVENTS },
+    witnesses: &[Witness::ElrCleared],
+    ..NO_FAULTS
+};
+
+/// The same in one topic, whose last partition has fewer replicas. With a minimum of 2 its ELR may still count.
+const MIXED_ELRS: ControllerModel = ControllerModel {
+    name: "controller-mixed-elrs",
+    topics: &[&[&[1, 2, 3], &[2, 3, 1], &[3, 1, 2]]],
+    moved: &[(2, &[1, 2])],
+    min_isr: 3,
+    min_isrs: &[1, 2],
+    left: Budget { fences: 1, configs: 1, ..NO_EVENTS },
+    ..MANY_ELRS
+};
+
+/// The changes for one broker take two batches, and the controller fails over between them.
+const SPLIT_DECISIONS: ControllerModel = ControllerModel {
+    name: "controller-split-decisions",
+    rules: SMALL_BATCHES,
+    topics: &[&[&[1, 2, 3], &[2, 3, 1]]],
+    lag: 2,
+    left: Budget { fences: 1, losses: 1, failovers: 1, ..NO_EVENTS },
+    witnesses: &[Witness::TailDropped, Witness::TailKept],
+    ..NO_FAULTS
+};
+
 /// The configurations that must hold, the quick ones first.
 pub fn configurations() -> Vec<Configuration> {
     vec![
@@ -266,6 +302,9 @@ pub fn configurations() -> Vec<Configuration> {
         configuration!(FAILOVER, Tier::Quick),
         configuration!(PRODUCER_IDS, Tier::Quick),
         configuration!(FRESH, Tier::Quick),
+        configuration!(MANY_ELRS, Tier::Quick),
+        configuration!(MIXED_ELRS, Tier::Quick),
+        configuration!(SPLIT_DECISIONS, Tier::Quick),
         configuration!(TOPICS, Tier::Full),
         configuration!(LIVENESS, Tier::Quick),
         configuration!(ELR_WIDE, Tier::Full),

@@ -1,8 +1,8 @@
 //! The known bugs of the controller, each with a configuration that must find it.
 
-use crate::{Mutation, mutation};
+use crate::{Mutation, mutation, step_mutation};
 
-use super::config::{ControllerModel, LIFE, NO_EVENTS, NO_FAULTS};
+use super::config::{ControllerModel, LIFE, MANY_ELRS, NO_EVENTS, NO_FAULTS};
 use super::state::Budget;
 
 const fn exact(model: ControllerModel) -> ControllerModel {
@@ -83,6 +83,7 @@ pub fn mutations() -> Vec<Mutation> {
         mutation!(PreferredFromAnywhere, exact(small(FENCES))),
         mutation!(AnyBrokerEpochJoins, exact(small(Budget { proposals: 1, ..LOSS }))),
         mutation!(MinIsrKeepsElr, exact(OTHER_MIN_ISR)),
+        step_mutation!(LargeChangeClearsAllElrs, exact(MANY_ELRS)),
         mutation!(RemovedStaysInIsr, exact(move_to(&[(0, &[2, 3])], MOVE))),
         mutation!(ReplyBeforeCommit, exact(lagging(Budget { producers: 1, ..NO_EVENTS }))),
         mutation!(KeepOverlay, exact(lagging(Budget { fences: 1, failovers: 1, ..NO_EVENTS }))),

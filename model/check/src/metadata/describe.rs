@@ -7,9 +7,9 @@ use super::invariants::INVARIANTS;
 use super::of_operators::asked;
 use super::words::{nodes, request};
 use super::{Action, MetadataModel, State};
-use crate::Checked;
 use crate::first_steps::kind;
 use crate::frame::rule_of;
+use crate::{Checked, StepCheck};
 
 impl Checked for MetadataModel {
     fn name(&self) -> &'static str {
@@ -26,6 +26,11 @@ impl Checked for MetadataModel {
             .broken
             .values()
             .fold(words(&before.ghost.told, action), |step, how| format!("{step}\n{how}"))
+    }
+
+    /// Its brokers lose more than the theorem allows.
+    fn step_check(&self) -> StepCheck {
+        StepCheck::MayDepart
     }
 
     fn rule_of(&self, property: &str) -> &'static str {

@@ -5,12 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::collect::CollectByInsert;
 use crate::limits::{MAX_CONFIGURED_GROUPS, MAX_EDITED_BYTES, MAX_RECORDS_PER_BATCH};
 use crate::metadata::config::{self, MIN_INSYNC_REPLICAS, MIN_ISR_OF_ONE_IS_CHOSEN};
-use crate::metadata::partition::{Cause, Election};
 use crate::metadata::{
-    ConfigChange, ConfigOp, ConfigRecord, Configs, Image, Partition, Record, Refusal, ResourceKind,
-    Response,
+    ConfigChange, ConfigOp, ConfigRecord, Configs, Image, Record, Refusal, ResourceKind, Response,
 };
-use crate::{Bug, ErrorCode, NodeId, Rules};
+use crate::{ErrorCode, NodeId, Rules};
 
 use super::scope::{ControllerResult, DecisionContext};
 use super::topics::{check_room, count_configured, repeated};
@@ -44,44 +42,19 @@ impl<R: Rules> DecisionContext<R> {
             };
             results.push((change.kind, change.resource.clone(), result));
         }
+        match self.end_stale_elrs(image, &records) {
+            Ok(of_elrs) => records.extend(of_elrs),
+            Err(refusal) => {
+                records.clear();
+                for (.., result) in results.iter_mut().filter(|(.., result)| result.is_ok()) {
+                    *result = Err(refusal.clone());
+                }
+            }
+        }
         if validate_only {
             records.clear();
         }
-        records.extend(self.without_stale_elrs(image, &records));
         ControllerResult { records, response: Response::AlterConfigs(results) }
-    }
-
-    /// P6: if min.insync.replicas falls to the size of the ISR, the leader can commit records
-    /// without the ELR members, so the ELR is cleared. Otherwise the ELR still has every committed
-    /// record, and stays: it may be all that is left. Kafka clears it at any change.
-    fn without_stale_elrs(&self, image: &Image, configs: &[Record]) -> Vec<Record> {
-        let lowered = configs.iter().filter_map(|record| match record {
-            Record::Config(config) if config.name == MIN_INSYNC_REPLICAS => Some(config),
-            _ => None,
-        });
-        let lowered: Vec<&ConfigRecord> = lowered.collect();
-        if lowered.is_empty() || self.rules.injects(Bug::MinIsrKeepsElr) {
-            return Vec::new();
-        }
-        let mut after = image.clone();
-        let is_replayed = configs.iter().all(|record| after.replay(after.end, record).is_ok());
-        debug_assert!(is_replayed, "configuration records are always valid");
-        let has_elr = |it: &Partition| !it.elr.is_empty() && !it.isr.is_empty();
-        let elect = Cause::Elect(Election::Online);
-        let records: Vec<Record> = match lowered.iter().all(|it| it.kind == ResourceKind::Topic) {
-            true => {
-                let topics = lowered.iter().filter_map(|it| after.topic_named(&it.resource));
-                let topics: BTreeMap<_, _> =
-                    topics.map(|topic| (topic.id, topic)).collect_by_insert();
-                let change = |topic| self.change_topic(&after, topic, &after, &has_elr, elect);
-                topics.into_values().flat_map(change).collect()
-            }
-            false => self.change_all(&after, &after, &has_elr, elect).collect(),
-        };
-        if configs.len() + records.len() > MAX_RECORDS_PER_BATCH {
-            return vec![Record::ClearElr { topic: None }];
-        }
-        records
     }
 }
 

@@ -10,6 +10,7 @@ use crate::{Epoch, ErrorCode, Rules};
 use super::active::Active;
 use super::defaults::bootstrap;
 use super::permissions::permit;
+use super::proof::Decision;
 use super::scope::{ControllerResult, DecisionContext};
 use super::service::{MetadataService, Step};
 
@@ -27,6 +28,7 @@ impl Service for MetadataService {
     }
 
     fn lead<R: Rules>(&self, _: Epoch, step: &mut Step<'_, R>) -> Active {
+        let decision = Decision::begin(&self.defaults, step);
         if step.latest().features.is_empty() {
             let mut records = bootstrap(&self.defaults);
             records.push(self.first_level(step.latest(), step.rules()).record());
@@ -35,7 +37,9 @@ impl Service for MetadataService {
             // K7: no node without this level has a link.
             step.append(vec![FormatLevel::OLDEST.record()]);
         }
-        Active::begin(&self.defaults, step)
+        let active = Active::begin(&self.defaults, step);
+        check(decision, step);
+        active
     }
 
     fn request<R: Rules>(
@@ -47,12 +51,17 @@ impl Service for MetadataService {
         step: &mut Step<'_, R>,
     ) {
         let scope = self.scope(step.rules(), entropy);
+        let decision = Decision::begin(&self.defaults, step);
+        let decision = decision.map(|decision| decision.of_request(&request, &active.replayed));
         let response = self.decide(&scope, active, &request, step);
+        check(decision, step);
         step.reply(id, response);
     }
 
     fn timeout<R: Rules>(&self, active: &mut Active, timer: Timer, step: &mut Step<'_, R>) {
+        let decision = Decision::begin(&self.defaults, step);
         active.timeout(&self.scope(step.rules(), 0), timer, step);
+        check(decision, step);
     }
 
     fn note(&mut self, notice: &Notice) {
@@ -71,6 +80,7 @@ impl Service for MetadataService {
 
     fn notice<R: Rules>(&self, active: &mut Active, notice: Notice, step: &mut Step<'_, R>) {
         let scope = self.scope(step.rules(), 0);
+        let decision = Decision::begin(&self.defaults, step);
         match notice {
             Notice::PeerGone { broker, incarnation } => {
                 active.peer_gone(&scope, broker, incarnation, step);
@@ -85,6 +95,7 @@ impl Service for MetadataService {
             }
             Notice::Linked { .. } | Notice::Unlinked { .. } | Notice::Voters { .. } => {}
         }
+        check(decision, step);
     }
 
     fn conceal(event: &mut Event) {
@@ -94,6 +105,13 @@ impl Service for MetadataService {
     /// Each request gets its response in the same step, so none is unfinished.
     fn resign(active: Active) -> Unfinished<Timer> {
         Unfinished { requests: Vec::new(), timers: active.timers() }
+    }
+}
+
+/// The check of steps, if it is on.
+fn check<R: Rules>(decision: Option<Decision>, step: &Step<'_, R>) {
+    if let Some(decision) = decision {
+        decision.check(step);
     }
 }
 

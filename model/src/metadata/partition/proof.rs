@@ -1,4 +1,7 @@
-//! Checks the controller's decisions about a partition against the steps of `model/proofs/replication` ([`crate::proof`]).
+//! The conditions of the controller's steps in `model/proofs/replication`, for one partition ([`crate::proof`]).
+//!
+//! The controller's own module `proof` evaluates them on the result of each batch. The functions of this directory do so on
+//! their results, too, because most models call them without a controller.
 
 use crate::inline::Nodes;
 use crate::metadata::{Finding, IsrProposal, LogReport, Partition, PartitionChange, Record};
@@ -7,24 +10,41 @@ use crate::{BrokerEpoch, ErrorCode, NodeId};
 
 use super::{Brokers, Cause, Election, Policy, Restart};
 
+/// What a step may rely on, besides the partition.
+pub(crate) struct Circumstances<'a> {
+    /// That after the step.
+    pub policy: Policy,
+    /// The members of a proposal, or the successor in a resignation.
+    pub named: Nodes,
+    /// The broker that is reported to have lost data.
+    pub lossy: Option<NodeId>,
+    pub orders_unclean_election: bool,
+    pub can_lead: &'a dyn Fn(NodeId) -> bool,
+}
+
 /// The replicas that have every committed record: the ISR and the ELR.
 fn eligible(partition: &Partition) -> Nodes {
     let mut all = partition.isr;
-    partition.elr.iter().for_each(|&member| all.insert(member));
+    for &member in partition.elr.iter() {
+        all.insert(member);
+    }
     all
 }
 
-fn min_isr(policy: Policy, partition: &Partition) -> usize {
-    (policy.min_isr.max(1) as usize).min(partition.replicas.len())
+/// The `min.insync.replicas` of a partition with these replicas.
+fn min_isr(policy: Policy, replicas: &Nodes) -> usize {
+    (policy.min_isr.max(1) as usize).min(replicas.len())
 }
 
 fn applied(partition: &Partition, record: Option<&PartitionChange>) -> Partition {
     let mut after = *partition;
-    record.and_then(|record| after.apply(record));
+    if let Some(record) = record {
+        after.apply(record);
+    }
     after
 }
 
-/// The controller changes the partition, or leaves it as it is.
+/// [`super::change`] has made this record, or none.
 pub(super) fn change(
     before: &Partition,
     cause: Cause,
@@ -33,55 +53,104 @@ pub(super) fn change(
     record: Option<&PartitionChange>,
 ) {
     let after = applied(before, record);
-    raise_epochs(before, &after, cause);
-    let (leaving, lossy) = match cause {
-        Cause::Left(broker) => (Some(broker), None),
-        Cause::LostTail(broker) | Cause::LostLog(broker) => (Some(broker), Some(broker)),
-        _ => (None, None),
+    let leaving = match cause {
+        Cause::Left(broker) | Cause::LostTail(broker) | Cause::LostLog(broker) => Some(broker),
+        _ => None,
     };
-    let (sound, are) = (eligible(before).without(lossy.as_slice()), eligible(&after));
-    require("a leader is in the isr", after.leader.is_none_or(|it| after.isr.contains(&it)));
-    require("only replicas are eligible", are.is_subset(&after.replicas));
-    require(
-        "the elr is empty beside an isr of min.insync.replicas",
-        after.isr.len() < min_isr(policy, &after) || after.elr.is_empty(),
-    );
-
+    let lossy = match cause {
+        Cause::LostTail(broker) | Cause::LostLog(broker) => Some(broker),
+        _ => None,
+    };
     let named = match cause {
         Cause::Altered { isr, .. } => isr,
         Cause::Resigned { successor } => Nodes::from_iter([successor]),
         _ => Nodes::new(),
     };
+    let circumstances = Circumstances {
+        policy,
+        named,
+        lossy,
+        orders_unclean_election: cause == Cause::Elect(Election::Unclean),
+        can_lead: &|broker| is_active(broker) && Some(broker) != leaving,
+    };
+    check_change(before, &after, &circumstances);
+    if matches!(cause, Cause::Resigned { .. }) {
+        require(
+            "a change of the leader raises the leader epoch",
+            after.leader_epoch > before.leader_epoch,
+        );
+    }
+    if let Some(lossy) = lossy {
+        require(
+            "a new process that has lost data is not eligible",
+            !eligible(&after).contains(&lossy),
+        );
+    }
+}
+
+/// The controller changes the partition, or leaves it as it is.
+pub(crate) fn check_change(before: &Partition, after: &Partition, circumstances: &Circumstances) {
+    let Circumstances { policy, named, lossy, .. } = *circumstances;
+    check_epochs(before, after);
+    require(
+        "a leader is in the isr",
+        after.leader.is_none_or(|leader| after.isr.contains(&leader)),
+    );
+    require("only replicas are eligible", eligible(after).is_subset(&after.replicas));
+    require(
+        "the elr is empty beside an isr of min.insync.replicas",
+        after.isr.len() < min_isr(policy, &after.replicas) || after.elr.is_empty(),
+    );
+    let new_members = after.isr.without(&before.isr);
     require(
         "within a leader epoch only proposed members join the isr",
-        after.leader_epoch > before.leader_epoch
-            || after.isr.without(&before.isr).is_subset(&named),
+        after.leader_epoch > before.leader_epoch || new_members.is_subset(&named),
     );
-    let newcomers = are.without(&eligible(before)).without(&named.intersect(&after.isr));
-    if !newcomers.is_empty() && after.recovering {
-        let is_allowed = policy.unclean || cause == Cause::Elect(Election::Unclean);
-        let can_lead = |&it: &NodeId| is_active(it) && Some(it) != leaving;
-        if sound.is_empty() {
-            return depart(Departure::NoEligibleReplica);
-        }
-        if is_allowed && !sound.intersect(&after.replicas).iter().any(can_lead) {
-            return depart(Departure::UncleanElection);
-        }
+
+    let sound = eligible(before).without(lossy.as_slice());
+    let newly_eligible = eligible(after).without(&eligible(before));
+    let unnamed = newly_eligible.without(&named.intersect(&after.isr));
+    if !unnamed.is_empty()
+        && let Some(departure) = unclean_election(sound, after, circumstances)
+    {
+        return depart(departure);
     }
     require(
         "a replica becomes eligible only as a proposed member or a successor",
-        newcomers.is_empty(),
+        unnamed.is_empty(),
     );
     // Such a leader gives way to a log that has diverged, which is no step of the proof.
     assume("an eligible leader is not marked as unclean", before.recovering || !after.recovering);
-    let may_drop = policy.unclean && matches!(cause, Cause::Cancelled | Cause::Reassigned { .. });
-    if may_drop && !sound.is_subset(&are) {
+
+    let has_removed_replicas = !before.replicas.is_subset(&after.replicas);
+    if policy.unclean && has_removed_replicas && !are_enough_eligible(sound, policy, before, after)
+    {
         return depart(Departure::UncleanCancellation);
     }
-    keep_enough_eligible(sound, policy, &after);
+    keep_enough_eligible(sound, policy, before, after);
 }
 
-fn raise_epochs(before: &Partition, after: &Partition, cause: Cause) {
+/// Why the leader need not have been eligible. `sound` are the replicas that were, and have lost no data.
+fn unclean_election(
+    sound: Nodes,
+    after: &Partition,
+    circumstances: &Circumstances,
+) -> Option<Departure> {
+    let is_allowed = circumstances.policy.unclean || circumstances.orders_unclean_election;
+    let candidates = sound.intersect(&after.replicas);
+    let has_candidate = candidates.iter().any(|&replica| (circumstances.can_lead)(replica));
+    if !after.recovering {
+        None
+    } else if sound.is_empty() {
+        Some(Departure::NoEligibleReplica)
+    } else if is_allowed && !has_candidate {
+        Some(Departure::UncleanElection)
+    } else {
+        None
+    }
+}
+
+fn check_epochs(before: &Partition, after: &Partition) {
     let is_new_epoch = after.leader_epoch > before.leader_epoch;
     require(
         "the epochs of a partition never fall",
@@ -93,10 +162,9 @@ fn raise_epochs(before: &Partition, after: &Partition, cause: Cause) {
         after.partition_epoch > before.partition_epoch
             || (!is_new_epoch && after.isr == before.isr),
     );
-    let has_resigned = matches!(cause, Cause::Resigned { .. });
     require(
         "a change of the leader raises the leader epoch",
-        is_new_epoch || (after.leader == before.leader && !has_resigned),
+        is_new_epoch || after.leader == before.leader,
     );
     require(
         "removing a replica raises the leader epoch",
@@ -104,13 +172,24 @@ fn raise_epochs(before: &Partition, after: &Partition, cause: Cause) {
     );
 }
 
-/// `sound` are the replicas that were eligible, and have lost no data.
-fn keep_enough_eligible(sound: Nodes, policy: Policy, after: &Partition) {
-    let are = eligible(after);
+fn keep_enough_eligible(sound: Nodes, policy: Policy, before: &Partition, after: &Partition) {
     require(
         "all that lost no data stay eligible, or min.insync.replicas are eligible",
-        sound.is_subset(&are) || are.len() >= min_isr(policy, after),
+        are_enough_eligible(sound, policy, before, after),
     );
+}
+
+/// `sound` are the replicas that were eligible, and have lost no data.
+fn are_enough_eligible(
+    sound: Nodes,
+    policy: Policy,
+    before: &Partition,
+    after: &Partition,
+) -> bool {
+    // A new target for a reassignment is two steps of the proof: the replicas that it abandons leave, and then others come.
+    let kept = before.replicas.intersect(&after.replicas);
+    let eligible = eligible(after);
+    sound.is_subset(&eligible) || eligible.len() >= min_isr(policy, &kept)
 }
 
 /// The controller grants a leader's proposal.
@@ -129,7 +208,9 @@ pub(super) fn grant(
     let mut members = proposal.isr.iter().zip(&proposal.isr_epochs);
     require(
         "a new member is registered with the broker epoch in the proposal",
-        members.all(|(it, &seen)| partition.isr.contains(it) || broker_epoch(*it) == Some(seen)),
+        members.all(|(member, &seen)| {
+            partition.isr.contains(member) || broker_epoch(*member) == Some(seen)
+        }),
     );
 }
 
@@ -201,11 +282,11 @@ pub fn check_registration(
     before: &Partition,
     after: &Partition,
 ) {
-    let lossy = has_lost_records.then_some(broker);
+    let lossy = if has_lost_records { Some(broker) } else { None };
     require("a new process is not the leader", after.leader != Some(broker));
     require(
         "a new process that has lost data is not eligible",
-        lossy.is_none_or(|it| !eligible(after).contains(&it)),
+        !has_lost_records || !eligible(after).contains(&broker),
     );
-    keep_enough_eligible(eligible(before).without(lossy.as_slice()), policy, after);
+    keep_enough_eligible(eligible(before).without(lossy.as_slice()), policy, before, after);
 }

@@ -37,6 +37,26 @@ fn a_lower_min_isr_and_the_cleared_elrs_are_one_batch_for_any_number_of_partitio
     }
 }
 
+#[test]
+fn a_lower_default_for_10_000_partitions_keeps_the_elr_of_a_topic_with_its_own_minimum() {
+    let mut cluster = brokers(2);
+    for (name, partitions) in [("orders", 1), ("other", 5_000), ("more", 5_000)] {
+        cluster.create_topic(named(name, partitions, 2)).expect("it is created");
+    }
+    configure(&mut cluster, ResourceKind::Topic, "orders", MIN_ISR, set("2")).expect("fine");
+    cluster.expire(2);
+    let before = cluster.batches.len();
+    configure(&mut cluster, ResourceKind::Broker, "", MIN_ISR, set("1")).expect("fine");
+    assert_eq!(cluster.batches.len(), before + 1);
+    assert_eq!(elrs(&cluster), 1);
+    cluster.assert_partition(Some(1), &[1], &[2], &[]);
+
+    // The leader's disk is lost.
+    cluster.ask(Request::UnregisterBroker { broker: NodeId(1) });
+    cluster.heartbeat(2, false, false);
+    cluster.assert_partition(Some(2), &[2], &[], &[]);
+}
+
 const TEN_VALUES: [&str; 10] = [
     MIN_ISR,
     "retention.ms",

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use kraft_model::coordinator::Fold;
 use kraft_model::invariant::{metadata as invariant, replica as data};
 use kraft_model::metadata::partition::Policy;
-use kraft_model::metadata::{Image, IsrProposal, Partition, Record, ResourceKind};
+use kraft_model::metadata::{Departures, Image, IsrProposal, Partition, Record, ResourceKind};
 use kraft_model::{BrokerEpoch, NodeId, Offset, TopicId, TopicPartition};
 
 use super::verdict::{Verdict, Violation, ensure};
@@ -45,6 +45,7 @@ pub(super) struct Metadata {
     fenced: BTreeSet<(NodeId, BrokerEpoch)>,
     replayed: BTreeMap<NodeId, Offset>,
     pub auto_moves: u64,
+    pub departures: Departures,
 }
 
 impl Metadata {
@@ -81,6 +82,9 @@ impl Metadata {
                 let mut lost = registered.clone();
                 lost.retain(|node| lossy.contains(node) || !self.created.contains(&(*node, id)));
                 lost.extend(&self.with_failed_directory);
+                for broker in &lost {
+                    self.departures.note_loss(*broker);
+                }
                 self.judge_change(id, &before, &lost)?;
                 let replicas = self.image.partition(id).map(|it| it.replicas).unwrap_or_default();
                 for node in before.replicas.without(&replicas).iter() {
@@ -88,6 +92,7 @@ impl Metadata {
                 }
             }
         }
+        self.departures.note_batch(records, &self.image);
         self.judge_balancer(&earlier)?;
         self.with_failed_directory.retain(|broker| !registered.contains(broker));
         self.images.insert(self.image.end(), self.image.clone());

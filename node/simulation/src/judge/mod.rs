@@ -102,7 +102,17 @@ impl Judge {
 
     /// The first step that was no step of its proof. The run goes on, because it may show the harm.
     pub(crate) fn unproved(&self) -> Option<String> {
-        self.state.borrow().unproved.clone()
+        let state = self.state.borrow();
+        if state.unproved.is_some() {
+            return state.unproved.clone();
+        }
+        let departure = state.metadata.departures.unexplained()?;
+        Some(format!("{REFINES}: the run had no reason for this: {}", departure.describe()))
+    }
+
+    /// The steps that have left the proofs on purpose.
+    pub(crate) fn departures(&self) -> u64 {
+        self.state.borrow().metadata.departures.counts().values().sum()
     }
 
     /// The steps of all state machines.
@@ -163,6 +173,7 @@ impl Judge {
     pub(crate) fn rolled_back(&self, node: NodeId, is_behind: bool) {
         let state = &mut *self.state.borrow_mut();
         state.data.rolled_back = is_behind.then_some(node);
+        state.metadata.departures.note_loss(node);
         state.holders = rollback::Holders::of(&state.metadata.image);
     }
 
@@ -339,12 +350,15 @@ impl Judge {
     pub(crate) fn directory_failed(&self, node: NodeId) {
         let state = &mut *self.state.borrow_mut();
         state.metadata.with_failed_directory.insert(node);
+        state.metadata.departures.note_loss(node);
         state.turns.ended(node);
     }
 
     /// The next process of this broker cannot know that nothing is lost.
     pub(crate) fn may_report_loss(&self, node: NodeId) {
-        self.state.borrow_mut().metadata.may_report_loss.insert(node);
+        let metadata = &mut self.state.borrow_mut().metadata;
+        metadata.may_report_loss.insert(node);
+        metadata.departures.note_loss(node);
     }
 
     /// L6: a process has ended, and the next one would report a loss in its registration, or none.
@@ -358,8 +372,11 @@ impl Judge {
 
     fn judge(&self, judge: impl FnOnce(&mut State) -> Verdict) {
         let state = &mut *self.state.borrow_mut();
-        // The simulated faults are more than the theorems allow, so a step may leave the proofs on purpose.
-        if let Some(condition) = Findings::take().broken {
+        let findings = Findings::take();
+        if let Some(departure) = findings.departure {
+            state.metadata.departures.count(departure);
+        }
+        if let Some(condition) = findings.broken {
             let at = crate::clock::elapsed();
             state.unproved.get_or_insert_with(|| format!("{REFINES}: {condition}, at {at:?}"));
         }

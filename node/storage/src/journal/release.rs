@@ -7,13 +7,13 @@
 use std::time::Duration;
 
 /// The time between two looks.
-pub const JOURNAL_LOOK_INTERVAL: Duration = Duration::from_secs(10);
+pub const JOURNAL_LOOK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A minute without a change. Syncing the segments then delays nobody.
-const QUIET_LOOKS: u32 = 6;
+const QUIET_LOOKS: u32 = 12;
 
 /// Ten minutes: the longest time for which a journal keeps what retention or compaction has removed.
-const MOST_LOOKS: u32 = 60;
+const MOST_LOOKS: u32 = 120;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) enum Phase {

@@ -27,7 +27,8 @@ impl Appended {
         let mut previous_epoch = self.previous_epoch;
         for (position, batch) in self.records.batches() {
             if batch.base == end {
-                if previous_epoch.is_some() && last_epoch.is_some() && previous_epoch != last_epoch {
+                if previous_epoch.is_some() && last_epoch.is_some() && previous_epoch != last_epoch
+                {
                     return None;
                 }
                 let bytes = self.records.bytes.slice(position..);
@@ -101,8 +102,8 @@ impl Replay {
                 }
                 Entry::Truncated { to } => truncate(self.logs.entry(id).or_default(), to),
                 Entry::Removed => {
- self.logs.remove(&id);
-}
+                    self.logs.remove(&id);
+                }
             }
         }
         Some(())

@@ -118,7 +118,7 @@ fn a_quiet_journal_gives_up_its_space_when_the_segments_are_synced() {
     assert!((0..100).all(|_| !look(&journal, true)), "an empty journal syncs nothing");
     let pin = offer(&journal, 0, 10).expect("there is room");
     commit(&journal);
-    assert_eq!((1..100).find(|_| look(&journal, false)), Some(7), "after a quiet minute");
+    assert_eq!((1..100).find(|_| look(&journal, false)), Some(13), "after a quiet minute");
     assert!(journal.take_turn() && pin.is_earlier());
 
     assert!(!look(&journal, false));
@@ -150,10 +150,10 @@ fn a_deleted_log_and_a_full_disk_do_not_wait_for_a_quiet_minute() {
 fn a_journal_with_few_writes_keeps_a_record_for_ten_minutes() {
     let dir = tempfile::tempdir().expect("a directory for the test");
     let journal = begun(dir.path());
-    let released = (0..100).find(|base| {
+    let released = (0..200).find(|base| {
         offer(&journal, *base, 1);
         look(&journal, false)
     });
-    assert_eq!(released, Some(60));
+    assert_eq!(released, Some(120));
     assert!(Replay::read(dir.path()).expect("it is readable").logs.is_empty());
 }

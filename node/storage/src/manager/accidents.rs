@@ -7,6 +7,7 @@ use std::path::Path;
 use kraft_model::Offset;
 
 use super::{changes, checked_offsets};
+use crate::Checkpoint;
 use crate::directory::session;
 use crate::disk::log_path::topic_partition;
 use crate::disk::open_files::FileKind;
@@ -16,7 +17,6 @@ use crate::journal;
 use crate::read::headers::{Floor, locate};
 use crate::state_files::sync_notes::{self, Synced};
 use crate::view::segments;
-use crate::Checkpoint;
 
 /// Lets the next process believe that the machine has restarted, so that it does not trust the page cache (L6).
 ///

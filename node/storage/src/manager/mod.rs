@@ -115,7 +115,9 @@ impl LogManager {
     /// for the disk.
     pub fn release_journal(&self, path: &Path) -> Result<(), OpenError> {
         match self.online().find(|directory| *directory.path == *path) {
-            Some(directory) => directory.journal.release().map_err(|source| directory.failed(source)),
+            Some(directory) => {
+                directory.journal.release().map_err(|source| directory.failed(source))
+            }
             None => Ok(()),
         }
     }

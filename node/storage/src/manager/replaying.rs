@@ -84,7 +84,8 @@ impl Directory {
     ) -> Result<(), OpenError> {
         let holes = log.holes();
         let is_lacking = |batch: &RecordBatch| {
-            let is_in_hole = holes.iter().any(|hole| hole.within(batch.base, batch.end()).is_some());
+            let is_in_hole =
+                holes.iter().any(|hole| hole.within(batch.base, batch.end()).is_some());
             is_in_hole || batch.end() > log.end()
         };
         self.save(&log.dir(), "", journaled, is_lacking)

@@ -106,13 +106,14 @@ impl Decision<'_> {
         };
     }
 
-    /// P6: an ELR ends where the ISR is large enough now. If that is too much for the batch, it ends wherever there is
-    /// an ISR.
+    /// P6: an ELR ends where the ISR is large enough now. If that is too much for the batch, one record ends them all: the
+    /// models' large topic has no other ELRs.
     fn clear_elrs(&mut self) {
         let ids = self.told.partitions_where(|it| !it.isr.is_empty() && !it.elr.is_empty());
         let is_due =
             |&&id: &&_| self.partition(id).isr.len() >= self.min_isr(id, &self.partition(id));
-        if ids.iter().filter(is_due).count() > self.room {
+        let due = ids.iter().filter(is_due).count();
+        if due > self.room && due == ids.len() {
             return self.drop_elrs(None);
         }
         for id in ids {

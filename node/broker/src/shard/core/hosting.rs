@@ -6,10 +6,10 @@ use kraft_model::replica::{Event, Replica, Start, View};
 use kraft_model::{Offset, Shipped, TopicPartition};
 use kraft_storage::{FoundLog, LogManager, OpenError, Stray};
 
-use super::hosted::LostJournal;
 use super::Core;
 use super::gauges::Gauges;
 use super::hosted::HostedReplica;
+use super::hosted::LostJournal;
 use super::notice::Notice;
 use super::settings::Settings;
 use crate::shard::dependencies::DiskFailure;

@@ -54,7 +54,11 @@ impl Upkeep {
             forced: None,
             is_trimming: false,
             space_at: core.now,
-            journals_at: if core.is_first() { Some(core.now + JOURNAL_LOOK_INTERVAL) } else { None },
+            journals_at: if core.is_first() {
+                Some(core.now + JOURNAL_LOOK_INTERVAL)
+            } else {
+                None
+            },
         }
     }
 
