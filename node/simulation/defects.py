@@ -25,7 +25,7 @@ ROOT = HERE.parent.parent
 # Three times as many clusters as with the profile for tests.
 PROFILE = "simulation"
 # The crash tests, by the beginnings of their names. The others leave something out of the code themselves.
-CRASHES = ["faults::a_broker", "faults::files", "no_crash_breaks", "faults::jobs", "faults::a_f", "no_crash_during"]
+CRASHES = ["faults::a_broker", "faults::files", "no_crash_breaks", "faults::jobs", "faults::a_f", "no_crash_during", "journal::a_disk"]
 # The code that they run.
 STORAGE = ["node/storage/", "node/src/supervisor/identity"]
 
