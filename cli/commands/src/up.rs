@@ -16,7 +16,6 @@ use kraft_local::cluster::{
 };
 pub use kraft_local::program::this_binary;
 use kraft_local::target::{Action, Consent, Dir, Effect, warn_of_remote_variable};
-use kraft_local::verify::{ClusterRef, begin_ledger};
 use kraft_output::{self as output, Context, Failure, OutputArgs, command, quoted_path, warn};
 use kraft_page::{self as ui, Site, Ui};
 
@@ -162,7 +161,7 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
         output::notice(&format!("port {last} is in use, so the schema registry gets another one"));
     }
     if !is_new {
-        begin_ledger(ClusterRef { dir: &dir, cluster: &cluster })?;
+        cluster::begin_ledger(&dir)?;
     }
     let (program, restart) = (this_binary()?, !args.no_restart);
     let start =

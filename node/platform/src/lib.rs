@@ -10,6 +10,7 @@ mod connection;
 mod jobs;
 mod limited;
 mod listener;
+mod mounts;
 mod names;
 pub mod procfs;
 pub mod stand_in;
@@ -27,6 +28,7 @@ pub use connection::{Connection, Stream, connect, connect_to};
 pub use jobs::{spawn_blocking, spawn_thread};
 pub use limited::FileLimit;
 pub use listener::{Incoming, Listener, Socket};
+pub use mounts::mount_id;
 pub use names::{look_up, resolve};
 pub use worker_pool::WorkerPool;
 

@@ -11,7 +11,7 @@ use kraft_controller::quorum;
 use kraft_model::metadata::{FormatLevel, Image};
 use kraft_model::{Epoch, NodeId, TopicId};
 use kraft_storage::{explain, raise_level};
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
 use tracing::error;
 
 use super::metadata::QuorumNews;
@@ -30,6 +30,8 @@ pub(crate) struct QuorumListener {
     pub requests: Addr<ControllerRequests>,
     pub leader: watch::Sender<Option<NodeId>>,
     pub images: watch::Sender<Arc<Image>>,
+    /// For the ledger of a local cluster.
+    pub deleted_topics: Option<mpsc::UnboundedSender<TopicId>>,
     pub directories: Vec<PathBuf>,
     pub metrics: Arc<Metrics>,
     /// Stops the process.
@@ -56,6 +58,12 @@ impl quorum::Listener for QuorumListener {
 
     fn topics_deleted(&mut self, topics: &[TopicId], is_skipped: bool) {
         self.shards.iter().for_each(|shards| shards.topics_deleted(topics, is_skipped));
+        if let Some(deleted_topics) = &self.deleted_topics {
+            for &topic in topics {
+                // The process may be ending.
+                let _ = deleted_topics.send(topic);
+            }
+        }
     }
 
     fn controller(&mut self, leader: Option<NodeId>, epoch: Epoch) {

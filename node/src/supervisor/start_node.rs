@@ -197,6 +197,7 @@ impl Start {
             requests: requests.clone(),
             leader,
             images,
+            deleted_topics: local::start_noting_topics(config, links, &image_seen, children),
             directories: identity
                 .directories
                 .iter()

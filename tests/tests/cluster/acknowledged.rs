@@ -9,42 +9,34 @@ use kraft_tests::local::Local;
 use kraft_tests::wire::Connection;
 use serde_json::{Value, json};
 
-use crate::compose::project;
 use crate::damage::operator::{IN_RECORDS, Operator};
 
-/// The last byte of a batch's base offset.
-const IN_BASE_OFFSET: usize = 7;
 const PAGE_CACHE: [&str; 2] = ["--set", "log.flush=page-cache"];
 
 /// One node with the topic `t`, whose records a power failure loses.
-fn single() -> Operator {
+pub fn single() -> Operator {
     Operator::up("--combined 1 --topic t:1 --set log.flush=page-cache")
 }
 
-fn produce(kafka: &Operator, arguments: &str, count: usize) {
+pub fn produce(kafka: &Operator, arguments: &str, count: usize) {
     let command = Vec::from_iter(["produce"].into_iter().chain(arguments.split(' ')));
     kafka.0.feed(&command, "key:value\n".repeat(count).as_bytes());
 }
 
-fn start_without_ledger(kafka: &Operator) {
-    fs::remove_dir_all(kafka.0.cluster_dir().join("acknowledged")).expect("the directory is ours");
-    kafka.run("up --detach");
-}
-
 #[track_caller]
-fn assert_ends(output: &Output, code: i32, part: &str) {
+pub fn assert_ends(output: &Output, code: i32, part: &str) {
     let text = String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).into_owned();
     assert!(output.status.code() == Some(code) && text.contains(part), "{}: {text}", output.status);
 }
 
 #[track_caller]
-fn assert_has(kafka: &Operator, records: usize) {
+pub fn assert_has(kafka: &Operator, records: usize) {
     let line = format!("\n{records} acknowledged records are all there\n");
     assert_ends(&kafka.attempt("status --verify"), 0, &line);
 }
 
 #[track_caller]
-fn assert_lost(kafka: &Operator, what: &str) {
+pub fn assert_lost(kafka: &Operator, what: &str) {
     assert_ends(&kafka.attempt("status --verify"), 3, &format!("  {what}\n"));
 }
 
@@ -71,6 +63,21 @@ fn a_run_fails_after_the_loss_of_all_page_caches_unless_that_is_allowed() {
     assert_ends(&run(&[], script), 3, loss);
     assert_ends(&run(&["--allow", "acknowledged-loss"], script), 0, loss);
     assert_ends(&run(&["--allow", "lost-records"], script), 3, loss);
+}
+
+#[test]
+fn the_junit_report_has_the_loss() {
+    let dir = tempfile::tempdir().expect("a directory for the test");
+    let junit = dir.path().join("report.xml").display().to_string();
+    let options = ["--combined", "1", "--report-junit", &junit];
+    assert_ends(&run(&options, r#""$KRAFT" kill 1 --lose-disk"#), 3, "orders/0 has lost");
+    let xml = fs::read_to_string(&junit).expect("it is written");
+    let case = xml.split("<testcase").find(|case| case.contains(r#"name="verify""#));
+    let case = case.unwrap_or_default();
+    assert!(
+        case.contains("<failure") && case.contains("orders/0 has lost offsets 0 to 999"),
+        "{xml}"
+    );
 }
 
 #[test]
@@ -261,144 +268,6 @@ fn what_cannot_be_checked_is_no_pass() {
     assert_ends(&kafka.attempt("status --verify"), 1, "does not exist");
     kafka.run("down");
     assert_ends(&kafka.attempt("status --verify"), 1, "does not exist");
-}
-
-#[test]
-fn a_new_ledger_owes_the_records_that_the_cluster_has_already() {
-    let kafka = single();
-    produce(&kafka, "t", 30);
-    kafka.run("topics trim t --before 12 --yes");
-    // No checkpoint has the new start yet.
-    kafka.run("kill 1 --stay-down");
-    kafka.run("down");
-    start_without_ledger(&kafka);
-    assert_has(&kafka, 18);
-    kafka.run("topics trim t --before 20 --yes");
-    assert_has(&kafka, 10);
-    kafka.run("kill 1 --lose-disk");
-    assert_lost(&kafka, "t/0 has lost offsets 20 to 29");
-}
-
-#[test]
-fn a_new_ledger_is_incomplete_if_damage_hides_records() {
-    let kafka = single();
-    kafka.write_thirty();
-    kafka.run("down");
-    kafka.flip(1, "t-0", 1, IN_BASE_OFFSET);
-    start_without_ledger(&kafka);
-    kafka.run("kill 1 --lose-disk");
-    let verdict = kafka.attempt("status --verify --allow acknowledged-loss");
-    assert_ends(&verdict, 1, "began with logs that could not be read");
-}
-
-#[test]
-fn a_new_ledger_is_incomplete_if_records_are_only_in_the_journal() {
-    let kafka = Operator::up("--controllers 1 --brokers 1 --topic t:1");
-    produce(&kafka, "t", 10);
-    kafka.run("kill 2 --power-failure --stay-down");
-    kafka.run("down");
-    start_without_ledger(&kafka);
-    assert_ends(&kafka.attempt("status --verify"), 1, "began with logs that could not be read");
-    kafka.run("down");
-    start_without_ledger(&kafka);
-    assert_has(&kafka, 10);
-}
-
-#[test]
-fn a_new_ledger_is_complete_after_a_power_failure_with_an_empty_journal() {
-    let kafka = Operator::up("--controllers 1 --brokers 1 --topic t:1");
-    produce(&kafka, "t", 10);
-    kafka.run("restart 2");
-    kafka.run("kill 2 --power-failure --stay-down");
-    kafka.run("down");
-    start_without_ledger(&kafka);
-    assert_has(&kafka, 10);
-}
-
-#[test]
-fn a_new_ledger_is_incomplete_if_committed_records_are_in_no_log() {
-    let kafka = single();
-    produce(&kafka, "t", 10);
-    kafka.run("down");
-    fs::remove_dir_all(kafka.data(1).join("t-0")).expect("the directory is ours");
-    fs::remove_dir_all(kafka.0.cluster_dir().join("acknowledged")).expect("the directory is ours");
-    assert_ends(&kafka.attempt("up --detach"), 0, "some logs lack their last records");
-    assert_ends(&kafka.attempt("status --verify"), 1, "lacked their last records");
-}
-
-#[test]
-fn a_ledger_begins_again_if_it_was_emptied_or_an_older_release_has_run_the_cluster() {
-    let kafka = single();
-    let ledger = kafka.0.cluster_dir().join("acknowledged");
-    produce(&kafka, "t", 10);
-    kafka.run("down");
-    fs::remove_dir_all(&ledger).and_then(|()| fs::create_dir(&ledger)).expect("it is ours");
-    assert_ends(&kafka.attempt("status --verify"), 1, "is empty");
-    kafka.run("up --detach");
-    assert_has(&kafka, 10);
-
-    // 0.1.1 notes no acknowledgement, and writes the supervisor's state without this field.
-    produce(&kafka, "t", 5);
-    kafka.run("down");
-    let is_of_shard = |file: &fs::DirEntry| file.file_name().to_string_lossy().starts_with("1-");
-    for file in ledger.read_dir().expect("it exists").flatten().filter(is_of_shard) {
-        fs::remove_file(file.path()).expect("it is ours");
-    }
-    let state = kafka.0.cluster_dir().join("supervisor.json");
-    let text = fs::read_to_string(&state).expect("it exists");
-    fs::write(&state, text.replace(r#""keeps_ledger": true,"#, "")).expect("it is ours");
-    assert_ends(&kafka.attempt("status --verify"), 1, "is out of date");
-    kafka.run("up --detach");
-    assert_has(&kafka, 15);
-}
-
-#[test]
-fn the_volume_of_a_broker_that_has_not_started_is_a_gap() {
-    let service = |id: u8, roles: &str, controller: &str| {
-        format!(
-            "  k{id}:
-    image: apache/kafka
-    volumes: ['data{id}:/tmp/kraft-combined-logs']
-    environment:
-      KAFKA_NODE_ID: {id}
-      KAFKA_LOG_DIRS: /tmp/kraft-combined-logs
-      KAFKA_PROCESS_ROLES: {roles}
-      KAFKA_LISTENERS: PLAINTEXT://:9092{controller}
-      KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://k{id}:9092
-      KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
-      KAFKA_CONTROLLER_QUORUM_VOTERS: 1@k1:9093\n"
-        )
-    };
-    let services =
-        service(1, "broker,controller", ",CONTROLLER://:9093") + &service(2, "broker", "");
-    let kafka =
-        Operator(project(&format!("services:\n{services}volumes: {{data1: {{}}, data2: {{}}}}")));
-    kafka.run("compose up --wait");
-    kafka.run("topics create t --partitions 1 --replication-factor 2");
-    produce(&kafka, "t", 10);
-    kafka.run("compose stop k2");
-    kafka.run("compose down");
-    kafka.run("compose up --wait k1");
-    assert_ends(&kafka.attempt("status --verify"), 1, "broker 2 has not started");
-    kafka.run("compose up --wait");
-    assert_has(&kafka, 10);
-    kafka.run("compose down --volumes");
-}
-
-#[test]
-fn the_ledger_of_a_compose_project_owes_the_records_in_its_volume() {
-    let kafka = Operator(project(
-        "services: {kafka: {image: apache/kafka, volumes: ['data:/tmp/kraft-combined-logs']}}\nvolumes: {data: {}}",
-    ));
-    kafka.run("compose up --wait");
-    kafka.run("topics create t --partitions 1");
-    produce(&kafka, "t", 10);
-    kafka.run("compose down");
-    kafka.run("compose up --wait");
-    assert_has(&kafka, 10);
-    kafka.run("kill 1 --lose-disk");
-    assert_lost(&kafka, "t/0 has lost offsets 0 to 9");
-    kafka.run("compose down --volumes");
 }
 
 #[test]

@@ -41,6 +41,7 @@ mod joining;
 mod kafka_tools;
 mod kit;
 mod large_requests;
+mod ledger;
 mod legacy_clients;
 mod lines;
 mod local_cluster;

@@ -1,6 +1,6 @@
 //! What the engine knows of one node, and the directory that the nodes of one cluster share.
 
-use std::cell::{Cell, OnceCell, RefCell};
+use std::cell::{Cell, OnceCell};
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -13,7 +13,6 @@ use kraft_local::cluster::{
     SupervisorState, create_empty_ledger, keep_out_of_git,
 };
 use kraft_local::stored;
-use kraft_local::verify::EarlierRecords;
 use kraft_output::{Context, Failure};
 use tokio::sync::watch;
 
@@ -97,8 +96,6 @@ impl Member {
         let log = File::create(node.log(&cluster.path))?;
         tasks.push(Task::spawn(copy_log(Rc::clone(container), log)));
         if arrival.is_broker {
-            let mut earlier = cluster.earlier_records.borrow_mut();
-            earlier.add_volume(&cluster.path, node.id, &arrival.data_dir)?;
             container.gate.replace(cluster.gate.clone());
         }
         Ok(Member {
@@ -195,8 +192,6 @@ pub(super) struct ClusterDir {
     _life: mpsc::Sender<()>,
     /// The count behind [`NewCluster::most_brokers`].
     most_brokers: Arc<AtomicUsize>,
-    /// What the brokers' volumes had before this cluster's ledger began.
-    earlier_records: RefCell<EarlierRecords>,
     /// This lock shows other commands that the cluster has a supervisor.
     pub lock: SupervisorLock,
 }
@@ -219,7 +214,6 @@ impl ClusterDir {
             gate: gate_receiver,
             _life: life_sender,
             most_brokers: Arc::default(),
-            earlier_records: RefCell::default(),
             lock: SupervisorLock::take(path)?,
         };
         let cluster = NewCluster {

@@ -11,7 +11,7 @@ use kraft_output::{Context, Failure};
 use rustix::fs::{FlockOperation, flock};
 
 use super::layout::{Cluster, Node, Shape};
-use super::ledger_marks::create_empty_ledger;
+use super::ledger::create_empty_ledger;
 use super::node_files::{RACK, make_node};
 use super::place;
 use super::ports::{self, Ports};

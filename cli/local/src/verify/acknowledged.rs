@@ -1,7 +1,7 @@
 //! Looks in a partition's logs for the records that the ledger says it must have.
 
 use kraft_base::ledger::{Span, Spans};
-use kraft_model::{NodeId, Offset};
+use kraft_model::NodeId;
 use kraft_storage::{DataView, StorageError};
 
 /// Opens the log of a replica. `None`: it has no log. An error says why it cannot be read.
@@ -41,96 +41,152 @@ struct Holding {
     lacks: Spans,
     /// The part of `lacks` that a repair fetches from other replicas (D9).
     damaged: Spans,
-    /// The part of `damaged` behind the first damaged batch, with the reason.
-    unread: Option<(Spans, String)>,
+    unread: Option<Unread>,
+}
+
+/// The damaged records that a log may have after all, because it could not be read that far.
+struct Unread {
+    records: Spans,
+    why: String,
+}
+
+/// The logs that were read.
+#[derive(Default)]
+struct Holdings(Vec<Holding>);
+
+impl Holdings {
+    fn are_whole(&self) -> bool {
+        self.0.iter().all(|holding| holding.lacks.is_empty())
+    }
+
+    /// The records that one of the logs lacks, and that no repair brings back.
+    fn absent_from_any(&self) -> Spans {
+        let mut absent = Spans::default();
+        for holding in &self.0 {
+            absent.add_all(&holding.lacks.without(&holding.damaged));
+        }
+        absent
+    }
+
+    fn seen_in_none(&self, owed: &Spans) -> Spans {
+        self.0.iter().fold(owed.clone(), |unseen, holding| unseen.within(&holding.lacks))
+    }
+
+    fn unread(&self) -> impl Iterator<Item = &Unread> {
+        self.0.iter().filter_map(|holding| holding.unread.as_ref())
+    }
+
+    /// Tells the records that no log has from those that a log may hide.
+    fn whereabouts(&self, owed: &Spans) -> Whereabouts {
+        let unseen = self.seen_in_none(owed);
+        let unread: Spans =
+            self.unread().flat_map(|unread| unread.records.iter().copied()).collect();
+        Whereabouts {
+            records: self.0.iter().map(|holding| holding.records).max().unwrap_or_default(),
+            lost: unseen.without(&unread),
+            withheld: Spans::default(),
+            doubtful: unseen.within(&unread),
+            unread: self.unread().last().map(|unread| unread.why.clone()),
+        }
+    }
+}
+
+/// The batches of one log, by kind.
+#[derive(Default)]
+struct Batches {
+    with_records: Spans,
+    /// Left by compaction, or by a repair that has given up.
+    gaps: Spans,
+    /// Damage that waits for its repair.
+    holes: Spans,
+    /// The number of the records at owed offsets.
+    owed_records: i64,
 }
 
 impl Search<'_> {
     /// Reads the logs from which consumers get records, and the others only if those lack something.
     pub(super) fn run(&self, open: Open<'_>) -> Whereabouts {
-        let mut found = Whereabouts::default();
         if self.owed.is_empty() {
-            return found;
+            return Whereabouts::default();
         }
         let serving = if self.leader.is_some() { self.leader.as_slice() } else { self.electable };
-        let mut holdings = Vec::from_iter(serving.iter().map(|&node| self.holding(node, open)));
-        let (mut absent, mut damaged) = (Spans::default(), Spans::default());
-        for holding in &holdings {
-            absent.extend(holding.lacks.without(&holding.damaged).iter().copied());
-            damaged.extend(holding.damaged.iter().copied());
-        }
-        if serving.is_empty() {
-            absent = self.owed.clone();
-        }
-        if !absent.is_empty() || !damaged.is_empty() {
-            let others = self.replicas.iter().filter(|node| !serving.contains(node));
-            holdings.extend(others.map(|&node| self.holding(node, open)));
-        }
-        let (mut nowhere, mut unread) = (self.owed.clone(), Spans::default());
-        for holding in holdings {
-            found.records = found.records.max(holding.records);
-            nowhere = nowhere.within(&holding.lacks);
-            if let Some((spans, why)) = holding.unread {
-                unread.extend(spans.iter().copied());
-                found.unread = Some(why);
+        let mut holdings = Holdings(serving.iter().map(|&node| self.holding(node, open)).collect());
+        let unserved =
+            if serving.is_empty() { self.owed.clone() } else { holdings.absent_from_any() };
+        if serving.is_empty() || !holdings.are_whole() {
+            for &node in self.replicas.iter().filter(|node| !serving.contains(node)) {
+                holdings.0.push(self.holding(node, open));
             }
         }
-        found.lost = nowhere.without(&unread);
-        found.doubtful = nowhere.within(&unread);
-        let elsewhere = absent.without(&found.lost);
+        let mut found = holdings.whereabouts(self.owed);
+        let perhaps_elsewhere = unserved.without(&found.lost);
         if self.leader.is_some() {
-            found.doubtful = found.doubtful.without(&elsewhere);
-            found.withheld = elsewhere;
+            found.doubtful = found.doubtful.without(&perhaps_elsewhere);
+            found.withheld = perhaps_elsewhere;
         } else {
-            found.doubtful.extend(elsewhere.iter().copied());
+            found.doubtful.add_all(&perhaps_elsewhere);
         }
         found
     }
 
     fn holding(&self, node: NodeId, open: Open<'_>) -> Holding {
-        let read = open(node).and_then(|log| match log {
-            Some(log) => self.read(node, log).map_err(|error| format!("node {node}: {error}")),
-            None => Ok(Holding { lacks: self.owed.clone(), ..Holding::default() }),
-        });
-        read.unwrap_or_else(|why| {
-            let all = || self.owed.clone();
-            Holding { records: 0, lacks: all(), damaged: all(), unread: Some((all(), why)) }
-        })
+        match open(node) {
+            Ok(Some(log)) => match self.read(node, log) {
+                Ok(holding) => holding,
+                Err(error) => self.unreadable(format!("node {node}: {error}")),
+            },
+            Ok(None) => Holding { lacks: self.owed.clone(), ..Holding::default() },
+            Err(why) => self.unreadable(why),
+        }
+    }
+
+    fn unreadable(&self, why: String) -> Holding {
+        Holding {
+            records: 0,
+            lacks: self.owed.clone(),
+            damaged: self.owed.clone(),
+            unread: Some(Unread { records: self.owed.clone(), why }),
+        }
     }
 
     fn read(&self, node: NodeId, mut log: DataView) -> Result<Holding, StorageError> {
-        let [mut present, mut gaps, mut holes] = [(); 3].map(|()| Spans::default());
-        let end = self.owed.iter().map(|span| span.to).max().unwrap_or_default();
-        let mut records = 0;
-        log.visit_below(end, |batch| {
-            let span = Span::new(batch.leader_epoch.0, batch.base..batch.end());
-            if batch.is_hole() {
-                holes.add(span);
-            } else if batch.is_gap() {
-                gaps.add(span);
-            } else {
-                present.add(span);
-            }
-            if !batch.is_control() {
-                let owed: i64 = self.owed.inside(span).map(|part| part.offsets()).sum();
-                records += owed.min(batch.record_count.into());
-            }
-        })?;
-        let lacks = self.owed.without(&present).without(&gaps.without(self.given_up));
+        let batches = self.batches(&mut log)?;
+        let compacted = batches.gaps.without(self.given_up);
+        let lacks = self.owed.without(&batches.with_records).without(&compacted);
         let unacknowledged: i64 = self.owed.iter().map(|span| span.unacknowledged).sum();
-        let records = u64::try_from(records - unacknowledged).unwrap_or_default();
-        let mut holding = Holding { records, damaged: lacks.within(&holes), lacks, unread: None };
+        let mut holding = Holding {
+            records: u64::try_from(batches.owed_records - unacknowledged).unwrap_or_default(),
+            damaged: lacks.within(&batches.holes),
+            lacks,
+            unread: None,
+        };
         if let Some(stop) = log.stop().filter(|stop| stop.is_damage) {
-            holding.damaged.extend(from_on(&holding.lacks, stop.at).iter().copied());
-            let behind = from_on(&holding.lacks, stop.at.plus(1));
-            holding.unread = Some((behind, format!("node {node}: {stop}")));
+            holding.damaged.add_all(&holding.lacks.not_below(stop.at));
+            // The first record of the damaged batch is known to be unreadable.
+            let records = holding.lacks.not_below(stop.at.plus(1));
+            holding.unread = Some(Unread { records, why: format!("node {node}: {stop}") });
         }
         Ok(holding)
     }
-}
 
-fn from_on(spans: &Spans, offset: Offset) -> Spans {
-    spans.without(&spans.iter().map(|span| Span::new(span.epoch, Offset::ZERO..offset)).collect())
+    fn batches(&self, log: &mut DataView) -> Result<Batches, StorageError> {
+        let mut batches = Batches::default();
+        log.visit_below(self.owed.end().unwrap_or_default(), |batch| {
+            let span = Span::new(batch.leader_epoch.0, batch.base..batch.end());
+            if batch.is_hole() {
+                batches.holes.add(span);
+            } else if batch.is_gap() {
+                batches.gaps.add(span);
+            } else {
+                batches.with_records.add(span);
+            }
+            if !batch.is_control() {
+                let owed: i64 = self.owed.inside(span).map(|part| part.offsets()).sum();
+                batches.owed_records += owed.min(batch.record_count.into());
+            }
+        })?;
+        Ok(batches)
+    }
 }
 
 impl Whereabouts {
@@ -140,7 +196,7 @@ impl Whereabouts {
 
     /// Whether waiting would not change the verdict.
     pub(super) fn is_decided(&self) -> bool {
-        self.has_all() || self.lost.iter().any(Span::is_certain)
+        self.has_all() || self.lost.is_certain()
     }
 
     /// Leaves out the records that were deleted while the logs were read.
@@ -161,9 +217,10 @@ impl Whereabouts {
             let why = "it has no leader, and not each replica that can be elected has its acknowledged records";
             return Some(self.unread.as_deref().unwrap_or(why));
         }
-        let is_uncertain = !self.has_all() && self.losses().next().is_none();
-        is_uncertain
-            .then_some("it lacks old records, of which only some were written with acks=all")
+        if !self.has_all() && self.losses().next().is_none() {
+            return Some("it lacks old records, of which only some were written with acks=all");
+        }
+        None
     }
 }
 

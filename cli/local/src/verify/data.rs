@@ -172,8 +172,9 @@ impl Replica {
     fn read_below(&mut self, to: Offset) -> Result<u64, StorageError> {
         let Some(log) = &mut self.log else { return Ok(0) };
         let before = self.batches.len();
-        log.visit_below(to, |it| {
-            self.batches.push(Batch { head: it.into(), is_transactional: it.is_transactional() });
+        log.visit_below(to, |batch| {
+            self.batches
+                .push(Batch { head: batch.into(), is_transactional: batch.is_transactional() });
         })?;
         Ok((self.batches.len() - before) as u64)
     }
@@ -310,8 +311,10 @@ impl Subject {
     fn expected(&self, scale: &[Offset]) -> Vec<(Offset, Record)> {
         let at = |&place: &Offset| {
             let due = self.replicas.iter().filter(|replica| replica.start() <= place);
-            let found: Vec<_> =
-                due.clone().filter_map(|it| it.view(Offset(i64::MAX)).record(place)).collect();
+            let found: Vec<_> = due
+                .clone()
+                .filter_map(|replica| replica.view(Offset(i64::MAX)).record(place))
+                .collect();
             let votes = |record: &Record| found.iter().filter(|other| *other == record).count();
             // The last one of the greatest is taken; the leader is first.
             let most = found.iter().rev().max_by_key(|record| votes(record)).copied();

@@ -33,8 +33,7 @@ pub async fn history(local: ClusterRef<'_>) -> Result<Vec<Decision>, Failure> {
     let mut decisions = Vec::new();
     let folded = prefix.fold(|image, records| {
         let (at_ms, epoch) = heads.get(&image.end).copied().unwrap_or_default();
-        let (records, image) = (records.to_vec(), image.clone());
-        decisions.push(Decision { at_ms, epoch, records, image });
+        decisions.push(Decision { at_ms, epoch, records: records.to_vec(), image: image.clone() });
     });
     folded.map_err(|why| failed().because(why))?;
     Ok(decisions)

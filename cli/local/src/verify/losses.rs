@@ -27,9 +27,18 @@ pub struct Loss {
     pub topic: String,
     pub partition: i32,
     pub offsets: Vec<LostOffsets>,
-    /// Other records are neither found nor known to be lost, such as those behind a damaged batch.
     #[serde(skip)]
-    pub(crate) may_be_more: bool,
+    extent: Extent,
+}
+
+/// What a partition has lost besides the offsets that are named.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Extent {
+    NothingElse,
+    /// Other records are neither found nor known to be lost, such as those behind a damaged batch.
+    PerhapsMore,
+    /// The metadata does not have the partition.
+    WholePartition,
 }
 
 #[derive(Debug, Serialize)]
@@ -60,7 +69,7 @@ impl Loss {
         topic: &str,
         partition: i32,
         spans: impl Iterator<Item = &'a Span>,
-        may_be_more: bool,
+        extent: Extent,
     ) -> Option<Loss> {
         let mut ranges: Vec<Range<i64>> = spans.map(|span| span.from.0..span.to.0).collect();
         ranges.sort_unstable_by_key(|range| range.start);
@@ -71,28 +80,33 @@ impl Loss {
                 _ => offsets.push(LostOffsets { first: start, last: end - 1 }),
             }
         }
-        (!offsets.is_empty()).then(|| Loss {
-            topic: topic.to_owned(),
-            partition,
-            offsets,
-            may_be_more,
-        })
+        if offsets.is_empty() {
+            return None;
+        }
+        Some(Loss { topic: topic.to_owned(), partition, offsets, extent })
     }
 
     /// `orders/0 has lost offsets 10 to 19`
     pub fn text(&self) -> String {
-        let range = |&LostOffsets { first, last }: &LostOffsets| match first == last {
-            true => first.to_string(),
-            false => format!("{first} to {last}"),
-        };
-        let mut ranges = Vec::from_iter(self.offsets.iter().take(RANGES).map(range)).join(", ");
+        let shown: Vec<String> = self.offsets.iter().take(RANGES).map(LostOffsets::text).collect();
+        let mut ranges = shown.join(", ");
         if self.offsets.len() > RANGES {
             ranges += " and more";
-        } else if self.may_be_more {
+        } else if self.extent == Extent::PerhapsMore {
             ranges += ", and perhaps more that cannot be checked";
+        }
+        if self.extent == Extent::WholePartition {
+            ranges += ": the metadata lacks this partition, and nobody has deleted its topic";
         }
         let is_one = matches!(&self.offsets[..], [only] if only.first == only.last);
         let noun = if is_one { "offset" } else { "offsets" };
         format!("{}/{} has lost {noun} {ranges}", self.topic, self.partition)
+    }
+}
+
+impl LostOffsets {
+    fn text(&self) -> String {
+        let LostOffsets { first, last } = self;
+        if first == last { first.to_string() } else { format!("{first} to {last}") }
     }
 }

@@ -50,7 +50,8 @@ impl<'a> Prefix<'a> {
 
     /// The committed records of the cluster, from the log that most voters agree with.
     pub(super) fn committed(snapshot: &'a ClusterSnapshot, end: Offset) -> Option<Prefix<'a>> {
-        let (nodes, voters) = (snapshot.node_snapshots(), snapshot.voters(end));
+        let nodes = snapshot.node_snapshots();
+        let voters = snapshot.voters(end);
         let reference = reference(&nodes, &voters, end)?.id;
         Prefix::of(snapshot.nodes.iter().find(|node| node.quorum.id == reference)?, end)
     }
@@ -78,7 +79,8 @@ impl<'a> Prefix<'a> {
             }
             let violation =
                 |problem: String| format!("node {node} at offset {}: {problem}", head.base);
-            let records = decode_batch(&batch.records).map_err(|it| violation(it.to_string()))?;
+            let records =
+                decode_batch(&batch.records).map_err(|error| violation(error.to_string()))?;
             for (index, record) in (0..).zip(&records) {
                 let replayed = image.replay(head.base.plus(index), record);
                 replayed.map_err(|error| violation(format!("{error}: {record:?}")))?;
@@ -133,7 +135,8 @@ fn check_step(node: i32, before: &Image, after: &Image, report: &mut Report) {
     check_image(node, after, report);
     for (name, holds) in PROGRESS {
         let violation = || {
-            let (was, is) = (before.end, after.end);
+            let was = before.end;
+            let is = after.end;
             format!("node {node} at offset {was}: between the images that end at {was} and at {is}")
         };
         report.check(name, 1, (!holds(before, after)).then(violation));
@@ -148,7 +151,8 @@ fn describe_violation(node: i32, image: &Image, name: &str) -> String {
         topic_ids: [(topic.name.clone(), topic.id)].into(),
         ..image.clone()
     };
-    let culprits = image.topics.values().filter(|topic| holds.is_some_and(|it| !it(&alone(topic))));
+    let culprits =
+        image.topics.values().filter(|topic| holds.is_some_and(|holds| !holds(&alone(topic))));
     let culprits: Vec<String> =
         culprits.take(3).map(|topic| format!("{}: {:?}", topic.name, topic.partitions)).collect();
     let at = image.end.0 - 1;
@@ -157,7 +161,8 @@ fn describe_violation(node: i32, image: &Image, name: &str) -> String {
 
 fn differ(owner: i32, placed: &Image, node: i32, image: &Image) -> String {
     let end = image.end;
-    let (theirs, ours) = (placed.records(), image.records());
+    let theirs = placed.records();
+    let ours = image.records();
     let missing = ours.iter().find(|record| !theirs.contains(record));
     let added = theirs.iter().find(|record| !ours.contains(record));
     format!(

@@ -15,9 +15,9 @@
 mod acknowledged;
 mod broker_dirs;
 mod data;
-mod earlier_records;
 mod entry;
 mod history;
+mod ledger;
 mod losses;
 mod metadata;
 mod partitions;
@@ -28,16 +28,12 @@ mod settled;
 mod snapshot;
 mod watermarks;
 
-use std::collections::BTreeSet;
-
-use kraft_base::ledger::{Ledger, ledger_dir};
+use kraft_base::ledger::Ledger;
 use kraft_model::Offset;
 use kraft_storage::Depth;
 
-use crate::cluster::ledger_marks::{LedgerState, is_kept, volume_mark};
-use earlier_records::how_to_begin;
-pub use earlier_records::{EarlierRecords, begin_ledger};
 pub use history::{Decision, history};
+use ledger::Unavailable;
 pub use losses::Loss;
 use patience::Patience;
 pub use report::{ALLOW_LOSS, Report};
@@ -58,77 +54,60 @@ pub async fn verify(local: ClusterRef<'_>, depth: Depth) -> Result<Report, Failu
         ("data", vec![(report::KEPT, "records")]),
         ("storage", vec![(WHOLE, "batches")]),
     ]);
-    // First: all that it has was acknowledged before any log is read.
-    let ledger = read_ledger(local, &mut report);
     let mut patience = Patience::with(local)?;
-    let snapshot = settled_snapshot(local, &ledger, &mut patience).await?;
-    if local.cluster.in_containers && is_kept(local.dir) {
-        check_volumes(local, &snapshot, &mut report);
-    }
+    let Settled { ledger, snapshot } = await_recovery(local, &mut patience).await?;
+    let image = partitions::image(&snapshot).ok();
+    ledger::report_gaps(local, &ledger, &snapshot, image.as_ref(), &mut report);
+    let ledger = ledger.unwrap_or_default();
     check_metadata(&snapshot, &mut report);
     partitions::check(local, depth, &ledger, &snapshot, &mut patience, &mut report).await?;
     Ok(report)
 }
 
-fn read_ledger(local: ClusterRef<'_>, report: &mut Report) -> Ledger {
-    let dir = ledger_dir(local.dir);
-    let mut ledger = Ledger::default();
-    let why = match LedgerState::of(local.dir) {
-        LedgerState::Missing => {
-            "does not exist, or is empty: an older kraft ran this cluster, or it was deleted"
-                .to_owned()
-        }
-        LedgerState::Outdated => {
-            "is out of date, because an older kraft has run this cluster since".to_owned()
-        }
-        LedgerState::Current => match Ledger::read(&dir) {
-            Err(error) => format!("cannot be read: {error}"),
-            Ok(read) => {
-                (ledger, report.acknowledged.records) = (read, Some(0));
-                if !ledger.is_incomplete {
-                    return ledger;
-                }
-                "is damaged, or began with logs that could not be read or that lacked their last records, or a broker could not write to it, or a power failure may have taken its last entries together with their records".to_owned()
-            }
-        },
-    };
-    report
-        .cannot_check(report::LEDGER, format!("{} {why}; {}", dir.display(), how_to_begin(local)));
-    ledger
+/// The cluster when it has recovered, or when the patience is over.
+struct Settled {
+    ledger: Result<Ledger, Unavailable>,
+    snapshot: ClusterSnapshot,
 }
 
-/// A ledger learns the earlier records of a volume only when its broker starts.
-fn check_volumes(local: ClusterRef<'_>, snapshot: &ClusterSnapshot, report: &mut Report) {
-    // The check of the partitions reports an image that cannot be read.
-    let Ok(image) = partitions::image(snapshot) else { return };
-    let replicas = image.partitions().flat_map(|(_, partition)| partition.replicas.iter());
-    for broker in BTreeSet::from_iter(replicas) {
-        if !volume_mark(local.dir, broker.0).exists() {
-            let why = format!(
-                "broker {broker} has not started, and its volume may have earlier ones; start its container"
-            );
-            report.cannot_check(report::LEDGER, why);
+async fn await_recovery(
+    local: ClusterRef<'_>,
+    patience: &mut Patience<'_>,
+) -> Result<Settled, Failure> {
+    loop {
+        // First: all that it has was acknowledged before the metadata or any log is read.
+        let ledger = ledger::read(local);
+        let snapshot = snapshot::take_snapshot(local).await?;
+        let settled = Settled { ledger, snapshot };
+        match settled.reason_to_wait(patience)? {
+            Some(why) => patience.wait(&why).await,
+            None => return Ok(settled),
         }
     }
 }
 
-async fn settled_snapshot(
-    local: ClusterRef<'_>,
-    ledger: &Ledger,
-    patience: &mut Patience<'_>,
-) -> Result<ClusterSnapshot, Failure> {
-    loop {
-        let snapshot = snapshot::take_snapshot(local).await?;
-        let why = match (partitions::image(&snapshot), snapshot.unreadable.first()) {
-            _ if patience.is_over() => return Ok(snapshot),
-            (Err(why), _) => why,
-            (_, Some((node, why))) => format!("node {node}: {why}"),
-            (Ok(image), None) if patience.expects_replicas(&image, ledger)? => {
-                "not all replicas are in sync".to_owned()
-            }
-            (Ok(_), None) => return Ok(snapshot),
+impl Settled {
+    fn reason_to_wait(&self, patience: &Patience<'_>) -> Result<Option<String>, Failure> {
+        if patience.is_over() {
+            return Ok(None);
+        }
+        let image = match partitions::image(&self.snapshot) {
+            Ok(image) => image,
+            Err(why) => return Ok(Some(why)),
         };
-        patience.wait(&why).await;
+        if let Some((node, why)) = self.snapshot.unreadable.first() {
+            return Ok(Some(format!("node {node}: {why}")));
+        }
+        let Ok(ledger) = &self.ledger else { return Ok(None) };
+        for broker in ledger::unheard_brokers(ledger, &image) {
+            if self.snapshot.running.contains(&broker.0) {
+                return Ok(Some(format!("broker {broker} opens its logs")));
+            }
+        }
+        if patience.expects_replicas(&image, ledger)? {
+            return Ok(Some("not all replicas are in sync".to_owned()));
+        }
+        Ok(None)
     }
 }
 
@@ -152,8 +131,7 @@ fn check_metadata(snapshot: &ClusterSnapshot, report: &mut Report) {
             Offset::ZERO
         }
     };
-    let (node_snapshots, voters) = (snapshot.node_snapshots(), snapshot.voters(end));
-    quorum::check(&node_snapshots, &voters, &snapshot.known, report);
+    quorum::check(&snapshot.node_snapshots(), &snapshot.voters(end), &snapshot.known, report);
     if end == Offset::ZERO {
         return;
     }

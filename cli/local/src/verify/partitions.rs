@@ -7,21 +7,22 @@
 //! A verdict counts if the partition's metadata is the same in both images: then the same replicas were electable
 //! throughout. Partitions that changed, or have no verdict yet, are checked again while the patience lasts.
 
-use kraft_base::ledger::{Ledger, ledger_dir};
+use kraft_base::ledger::Ledger;
 use kraft_model::invariant::replica::{electable, isr_is_active};
 use kraft_model::metadata::{Image, Partition};
 use kraft_model::{NodeId, Offset, TopicPartition};
-use kraft_output::{Context, Failure};
+use kraft_output::Failure;
 use kraft_storage::Depth;
 
 use super::acknowledged::{Search, Whereabouts};
 use super::broker_dirs::{Brokers, brokers, replica};
 use super::data::{ACTIVE, Checked, Subject};
-use super::losses::{Loss, is_internal};
+use super::ledger::{lost_partitions, read_again, undecided_gap};
+use super::losses::{Extent, Loss, is_internal};
 use super::metadata::Prefix;
 use super::patience::Patience;
 use super::quorum::reference;
-use super::report::Report;
+use super::report::{LEDGER, Report};
 use super::snapshot::{ClusterRef, ClusterSnapshot, Known, take_snapshot};
 use super::watermarks::high_watermarks;
 
@@ -35,6 +36,8 @@ struct Found {
     /// An error says why the replicas could not be compared.
     compared: Result<Checked, String>,
     acknowledged: Whereabouts,
+    /// The records of which the ledger cannot tell yet whether they were acknowledged.
+    undecided: Whereabouts,
 }
 
 /// Checks the partitions in the snapshot's committed metadata.
@@ -55,7 +58,8 @@ pub(super) async fn check(
         }
     };
     let mut left: Vec<TopicPartition> = before.partitions().map(|(id, _)| id).collect();
-    let (mut losses, mut rounds) = (Vec::new(), 0);
+    let mut losses = lost_partitions(local, ledger, snapshot, &before)?;
+    let mut rounds = 0;
     while !left.is_empty() {
         let mut all = round(local, depth, ledger, &before, &running, &left).await;
         forget_deleted(local, &mut all)?;
@@ -76,7 +80,7 @@ pub(super) async fn check(
                 Ok(after) if is_same(after) => match found.reason_to_wait().filter(|_| !is_last) {
                     Some(why) => why.to_owned(),
                     None => {
-                        losses.extend(found.add_to(after, report));
+                        losses.extend(found.add_to(local, after, report));
                         continue;
                     }
                 },
@@ -91,7 +95,8 @@ pub(super) async fn check(
             }
         }
         if let Ok(after) = after {
-            (before, running) = (after, snapshot.running);
+            before = after;
+            running = snapshot.running;
         }
         if let Some(reason) = reason {
             patience.wait(&reason).await;
@@ -116,22 +121,30 @@ impl Found {
         if !self.acknowledged.is_decided() {
             return self.acknowledged.doubt().or(Some("its leader lacks acknowledged records"));
         }
+        if self.acknowledged.has_all() && !self.undecided.has_all() {
+            return Some("no leader has committed the records from before its start");
+        }
         checked.unchecked.first().map(|(_, why)| &why[..])
     }
 
     /// Returns its loss, if it has one.
-    fn add_to(self, image: &Image, report: &mut Report) -> Option<Loss> {
-        let Found { id, compared, acknowledged, .. } = self;
+    fn add_to(self, local: ClusterRef<'_>, image: &Image, report: &mut Report) -> Option<Loss> {
+        let Found { id, compared, acknowledged, undecided, .. } = self;
         match compared {
             Ok(checked) => checked.add_to(report),
             Err(why) => report.cannot_check(name(image, id), why),
         }
+        let mut extent = Extent::NothingElse;
         if let Some(why) = acknowledged.doubt() {
             report.cannot_check(name(image, id), why);
+            extent = Extent::PerhapsMore;
+        }
+        if !undecided.has_all() {
+            report.cannot_check(LEDGER, undecided_gap(local, &name(image, id)));
         }
         let topic = &image.topic(id.topic)?.name;
-        report.count_acknowledged(acknowledged.records, is_internal(topic));
-        Loss::of(topic, id.partition, acknowledged.losses(), acknowledged.doubt().is_some())
+        report.count_acknowledged(acknowledged.records + undecided.records, is_internal(topic));
+        Loss::of(topic, id.partition, acknowledged.losses(), extent)
     }
 }
 
@@ -139,12 +152,17 @@ impl Found {
 fn forget_deleted(local: ClusterRef<'_>, all: &mut [Found]) -> Result<(), Failure> {
     // Twice: while the files are read, one may forget an acknowledgement and another its deletion.
     for _ in 0..2 {
-        if all.iter().all(|found| found.acknowledged.has_all()) {
+        if all.iter().all(|found| found.acknowledged.has_all() && found.undecided.has_all()) {
             break;
         }
-        let dir = ledger_dir(local.dir);
-        let ledger = Ledger::read(&dir).doing(|| format!("cannot read {}", dir.display()))?;
-        all.iter_mut().for_each(|found| found.acknowledged.keep_only(&ledger.owed(found.id)));
+        let ledger = read_again(local)?;
+        for found in all.iter_mut() {
+            let mut needed = ledger.owed(found.id);
+            found.acknowledged.keep_only(&needed);
+            // A leader may have decided meanwhile, either way.
+            needed.add_all(&ledger.undecided(found.id));
+            found.undecided.keep_only(&needed);
+        }
     }
     Ok(())
 }
@@ -203,7 +221,7 @@ async fn round(
         let unknown = || Err("its leader reported no high watermark".to_owned());
         let high_watermark = high_watermarks.get(&id).cloned().unwrap_or_else(unknown);
         let leader =
-            partition.leader.filter(|it| running.contains(&it.0) && high_watermark.is_ok());
+            partition.leader.filter(|leader| running.contains(&leader.0) && high_watermark.is_ok());
         let compared = high_watermark.and_then(|high_watermark| {
             let subject = subject(image, &brokers, id, high_watermark, depth)?;
             subject.check().map_err(|(node, error)| format!("node {node}: {error}"))
@@ -217,7 +235,9 @@ async fn round(
             replicas: &partition.replicas,
         };
         let open = |node| Ok(replica(&brokers, node, &topic.name, id, Depth::Checksums)?.log);
-        all.push(Found { id, is_led: leader.is_some(), compared, acknowledged: search.run(&open) });
+        let acknowledged = search.run(&open);
+        let undecided = Search { owed: &account.undecided(), ..search }.run(&open);
+        all.push(Found { id, is_led: leader.is_some(), compared, acknowledged, undecided });
     }
     all
 }
@@ -234,7 +254,8 @@ fn subject(
     let mut members: Vec<NodeId> = electable(partition).to_vec();
     members.sort_by_key(|member| Some(*member) != partition.leader);
     let of_topic = |member: &NodeId| replica(brokers, *member, &topic.name, id, depth);
-    let (mut replicas, mut unchecked) = (Vec::new(), Vec::new());
+    let mut replicas = Vec::new();
+    let mut unchecked = Vec::new();
     for member in &members {
         match of_topic(member) {
             Ok(replica) => replicas.push(replica),
@@ -262,7 +283,8 @@ mod tests {
         let isr = [NodeId(4)].into_iter().collect();
         let partition = Partition { replicas: isr, isr, ..Partition::default() };
         let partitions = [(0, partition)].into();
-        let (id, name) = (TopicId(1), Arc::from("orders"));
+        let id = TopicId(1);
+        let name = Arc::from("orders");
         let mut image = Image::default();
         image.topics.insert(id, Arc::new(Topic { id, name, partitions }));
         let mut report = Report::about(&[("data", rows())]);

@@ -33,7 +33,7 @@ impl<'a> Patience<'a> {
         let nodes = local.cluster.nodes.iter();
         let held =
             nodes.filter(|node| NodeOrder::read(local.dir, node) == Some(NodeOrder::StayDown));
-        let held = Vec::from_iter(held.map(|node| NodeId(node.id)));
+        let held = held.map(|node| NodeId(node.id)).collect::<Vec<_>>();
         let limit = match SupervisorState::load(local.dir)?.running() {
             None => Duration::ZERO,
             Some(_) if held.is_empty() => RECOVERY,
@@ -56,7 +56,7 @@ impl<'a> Patience<'a> {
             partition
                 .replicas
                 .iter()
-                .any(|it| !partition.isr.contains(it) && !self.held.contains(it))
+                .any(|node| !partition.isr.contains(node) && !self.held.contains(node))
         });
         Ok(is_out_of_sync || SupervisorState::load(self.local.dir)?.has_just_lost_a_node())
     }

@@ -78,7 +78,8 @@ fn logs_match(nodes: &[&NodeSnapshot], report: &mut Report) {
     let mut differences = BTreeSet::new();
     for (index, one) in nodes.iter().enumerate() {
         for other in &nodes[..index] {
-            let (one, other) = (&one.entries, &other.entries);
+            let one = &one.entries;
+            let other = &other.entries;
             let from = one.start().max(other.start());
             if from >= one.end().min(other.end()) {
                 continue;
@@ -96,7 +97,9 @@ fn logs_match(nodes: &[&NodeSnapshot], report: &mut Report) {
 
 /// The invariants of a single node.
 fn check_node(node: &NodeSnapshot, report: &mut Report) {
-    let (id, entries, [before, after]) = (node.id, &node.entries, node.states);
+    let id = node.id;
+    let entries = &node.entries;
+    let [before, after] = node.states;
     if !entries.all().is_empty() {
         let view = Replica {
             epoch: after.epoch,
@@ -136,7 +139,8 @@ fn check_node(node: &NodeSnapshot, report: &mut Report) {
     report.check(ONE_VOTE, 1, (!kept).then(violation));
     let covers = invariant::snapshot_covers_start(entries.start(), node.snapshot);
     let violation = || {
-        let (start, snapshot) = (entries.start(), node.snapshot);
+        let start = entries.start();
+        let snapshot = node.snapshot;
         format!("node {id}: its log begins at {start}, its newest snapshot ends at {snapshot}")
     };
     report.check(COVERS, 1, (!covers).then(violation));
@@ -210,7 +214,9 @@ fn check_against_committed(
     report: &mut Report,
 ) {
     let Some(view) = &node.view else { return };
-    let (id, entries, high_watermark) = (node.id, &node.entries, view.high_watermark);
+    let id = node.id;
+    let entries = &node.entries;
+    let high_watermark = view.high_watermark;
     let reaches = invariant::high_watermark_within_log(entries.end(), high_watermark);
     let violation = || {
         let end = entries.end();
@@ -265,7 +271,8 @@ fn durable(
     let holds_if = |unknown: &[Entry]| {
         let replicas = logs.iter().map(|log| {
             let log = log.as_deref().unwrap_or(unknown);
-            let (epoch, leads) = (committed.epoch, false);
+            let epoch = committed.epoch;
+            let leads = false;
             Replica { epoch, leads, log, flushed: log.len(), high_watermark: log.len() }
         });
         invariant::committed_is_durable(replicas, committed)

@@ -94,7 +94,8 @@ impl Report {
     }
 
     pub(crate) fn cannot_check(&mut self, what: impl Into<String>, why: impl Into<String>) {
-        let (what, why) = (what.into(), why.into());
+        let what = what.into();
+        let why = why.into();
         match self.not_checked.iter_mut().find(|one| one.why == why) {
             Some(one) if one.what.contains(&what) => {}
             Some(one) => one.what.push(what),
@@ -114,7 +115,9 @@ impl Report {
     }
 
     pub(super) fn add_losses(&mut self, mut losses: Vec<Loss>) {
-        losses.sort_by_cached_key(|it| (is_internal(&it.topic), it.topic.clone(), it.partition));
+        losses.sort_by_cached_key(|loss| {
+            (is_internal(&loss.topic), loss.topic.clone(), loss.partition)
+        });
         self.check(KEPT, 0, losses.iter().map(Loss::text));
         self.acknowledged.lost = losses;
     }
@@ -182,8 +185,15 @@ impl Report {
 
 impl Invariant {
     fn new(about: &'static str, (invariant, of): Row) -> Invariant {
-        let (checked, verdict, violations, more) = (0, Verdict::NothingToCheck, Vec::new(), 0);
-        Invariant { about, invariant, checked, of, verdict, violations, more }
+        Invariant {
+            about,
+            invariant,
+            checked: 0,
+            of,
+            verdict: Verdict::NothingToCheck,
+            violations: Vec::new(),
+            more: 0,
+        }
     }
 }
 

@@ -144,7 +144,8 @@ async fn ask(local: ClusterRef<'_>, running: &[&Node]) -> Answers {
     let ports = running.iter().filter_map(|node| node.controller_port.or(node.broker_port));
     let addresses: Vec<String> = ports.map(|port| format!("127.0.0.1:{port}")).collect();
     let views = quorum::views(&addresses, &local.cluster.access, NODE_TIMEOUT).await;
-    let (mut states, mut commit_points) = (BTreeMap::new(), BTreeMap::new());
+    let mut states = BTreeMap::new();
+    let mut commit_points = BTreeMap::new();
     for node in &local.cluster.nodes {
         // `read_node` reports a node whose files cannot be read.
         let Ok(dirs) = dirs(local, node) else { continue };
@@ -162,7 +163,8 @@ async fn ask(local: ClusterRef<'_>, running: &[&Node]) -> Answers {
 
 fn read_nodes(local: ClusterRef<'_>, running: &[&Node], answers: Answers) -> ClusterSnapshot {
     let running: Vec<i32> = running.iter().map(|node| node.id).collect();
-    let (mut nodes, mut unreadable) = (Vec::new(), Vec::new());
+    let mut nodes = Vec::new();
+    let mut unreadable = Vec::new();
     for node in &local.cluster.nodes {
         match read_node(local, node, &answers, running.contains(&node.id)) {
             Ok(node) => nodes.push(node),
@@ -367,7 +369,8 @@ mod tests {
         };
         let begun = |end, epoch, node| {
             let known = Known::Committed { end: Offset(end), epoch: Epoch(epoch) };
-            let (unreadable, running) = (Vec::new(), Vec::new());
+            let unreadable = Vec::new();
+            let running = Vec::new();
             ClusterSnapshot {
                 controllers: Vec::new(),
                 nodes: vec![node],

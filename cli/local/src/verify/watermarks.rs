@@ -46,8 +46,11 @@ pub(super) async fn high_watermarks(
     let asked = led.iter().filter_map(|(leader, partitions)| {
         let port = brokers.get(leader)?.node.broker_port?;
         let options = access.options(vec![format!("127.0.0.1:{port}")]);
-        let (connect_timeout, request_timeout) = (TIMEOUT, TIMEOUT);
-        let client = Client::new(ClientOptions { connect_timeout, request_timeout, ..options });
+        let client = Client::new(ClientOptions {
+            connect_timeout: TIMEOUT,
+            request_timeout: TIMEOUT,
+            ..options
+        });
         Some(ask(image, client, *leader, partitions))
     });
     found.extend(join_all(asked).await.into_iter().flatten());

@@ -2,112 +2,75 @@
 //! logs with it.
 //!
 //! ```text
-//!   shards ──▶ LedgerWriter ──▶ DIR/acknowledged/NODE-SHARD, a file for each ──▶ Ledger ──▶ --verify
+//!   shards ───────────▶ LedgerWriter ─┐
+//!   a broker's start ─▶ note_start ───┼─▶ DIR/acknowledged ──▶ Ledger ──▶ --verify
+//!   the metadata ─────▶ TopicWriter ──┘
 //! ```
 //!
 //! The files are outside the nodes' directories, so no injected fault reaches them, and they outlive a removed broker.
 //! A record is known by its topic's id, its partition, its leader epoch and its offset: a record that takes the place of
-//! a lost one has another epoch. Read on: [`Ledger`], then [`Spans`].
+//! a lost one has another epoch. Read on: [`Account`], then `start` for what a power failure does, and `files`.
 
+mod account;
 mod entry;
+mod files;
+mod flaw;
 mod spans;
+mod start;
+mod sum;
 #[cfg(test)]
 mod tests;
+mod topics;
 mod writer;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use kraft_model::{NodeId, TopicPartition};
-use kraft_storage::{read_if_there, replace_file, sync_parent};
+use kraft_storage::read_if_there;
 
+pub use account::Account;
 pub use entry::{Entry, Fact};
+pub use files::sync_entries;
+use files::{Kind, LedgerFile};
+pub use flaw::Flaw;
 pub use spans::{Span, Spans};
-pub use writer::LedgerWriter;
-
-/// The extension of an empty file that exists while a shard has entries that it cannot write, and after the loss of entries.
-const BEHIND: &str = "behind";
+pub use start::{Continuity, Doubt, LogAtStart, note_start, read_found};
+pub use sum::SumJob;
+pub use topics::{TopicWriter, Topics};
+pub use writer::{LedgerWriter, RETRY};
 
 /// Where the cluster in this directory has its ledger.
 pub fn ledger_dir(cluster: &Path) -> PathBuf {
     cluster.join("acknowledged")
 }
 
-/// A real power failure takes the last entries. If the broker `may_lack_records` after one, the ledger cannot tell which, and
-/// counts as incomplete from then on. Waits for the disk.
-///
-/// # Errors
-/// If a file cannot be written.
-pub fn note_boot(dir: &Path, node: NodeId, boot: &str, may_lack_records: bool) -> io::Result<()> {
-    let path = dir.join(format!("{node}.boot"));
-    match read_if_there(&path)? {
-        Some(last) if last == boot.as_bytes() => return Ok(()),
-        Some(_) if may_lack_records => replace_file(&path.with_extension(BEHIND), &[])?,
-        _ => {}
-    }
-    replace_file(&path, boot.as_bytes())?;
-    sync_parent(dir)
-}
-
-/// The sum of entries, in whatever order they were written.
+/// The sum of entries, in whatever order they were written, and however often.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Ledger {
     pub accounts: BTreeMap<TopicPartition, Account>,
-    /// Some entries are damaged, or could not be written.
-    pub is_incomplete: bool,
-}
-
-/// The offsets of one partition for each [`Fact`].
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Account {
-    pub acknowledged: Spans,
-    pub deleted: Spans,
-    pub given_up: Spans,
-}
-
-impl Account {
-    /// The records that the partition must have.
-    pub fn owed(&self) -> Spans {
-        self.acknowledged.without(&self.deleted)
-    }
+    pub topics: Topics,
+    /// The brokers that have noted which records they had before this ledger began.
+    pub brokers: BTreeSet<NodeId>,
+    pub flaws: BTreeSet<Flaw>,
 }
 
 impl Ledger {
-    /// Reads the files of all shards, which may be writing.
+    /// Reads the files of all nodes, which may be writing.
     ///
     /// # Errors
     /// If the directory or one of the files cannot be read.
     pub fn read(dir: &Path) -> io::Result<Ledger> {
         let mut ledger = Ledger::default();
-        for file in fs::read_dir(dir)? {
-            let path = file?.path();
-            match path.extension() {
-                None => ledger.add_encoded(&fs::read(&path)?),
-                Some(extension) => ledger.is_incomplete |= extension == BEHIND,
-            }
+        // Entries move into a sum before they leave their file, so in this order none is missed.
+        for file in files::list(dir)?.iter().filter(|file| file.kind != Kind::Sum) {
+            ledger.add_file(file)?;
+        }
+        for file in files::list(dir)?.iter().filter(|file| file.kind == Kind::Sum) {
+            ledger.add_file(file)?;
         }
         Ok(ledger)
-    }
-
-    /// Creates a ledger's directory with these entries. After an interruption there is no such directory. Waits for the disk.
-    ///
-    /// # Errors
-    /// If it cannot be written.
-    pub fn create(&self, dir: &Path) -> io::Result<()> {
-        let draft = dir.with_extension("new");
-        fs::create_dir_all(&draft)?;
-        self.write_as_beginning(&draft)?;
-        fs::rename(&draft, dir)?;
-        sync_parent(dir)
-    }
-
-    /// Replaces the entries with which the ledger in `dir` began. Those of the brokers stay. Waits for the disk.
-    ///
-    /// # Errors
-    /// If they cannot be written.
-    pub fn write_as_beginning(&self, dir: &Path) -> io::Result<()> {
-        replace_file(&dir.join("earlier"), &self.encode())
     }
 
     /// The records that this partition must have.
@@ -115,45 +78,73 @@ impl Ledger {
         self.accounts.get(&id).map(Account::owed).unwrap_or_default()
     }
 
-    pub fn add(&mut self, Entry { id, fact, span }: Entry) {
-        let account = self.accounts.entry(id).or_default();
-        match fact {
-            Fact::Acknowledged => account.acknowledged.add(span),
-            Fact::Deleted => account.deleted.add(span),
-            Fact::GivenUp => account.given_up.add(span),
+    /// The records of this partition that may have been acknowledged.
+    pub fn undecided(&self, id: TopicPartition) -> Spans {
+        self.accounts.get(&id).map(Account::undecided).unwrap_or_default()
+    }
+
+    fn add(&mut self, entry: Entry) {
+        match entry {
+            Entry::Records { id, fact, span } => {
+                self.accounts.entry(id).or_default().add(fact, span)
+            }
+            Entry::Settled { id, epoch } => self.accounts.entry(id).or_default().settle(epoch),
         }
     }
 
+    fn add_file(&mut self, file: &LedgerFile) -> io::Result<()> {
+        match file.kind {
+            Kind::Entries | Kind::Sum | Kind::Found => self.add_entries_of(&file.path)?,
+            Kind::Beginning => {
+                let bytes = read_if_there(&file.path)?.unwrap_or_default();
+                self.add_encoded(&bytes, Flaw::UnknownBeginning);
+            }
+            Kind::Topics => {
+                let bytes = read_if_there(&file.path)?.unwrap_or_default();
+                self.flaws.extend(self.topics.add_encoded(&bytes).err());
+            }
+            Kind::Started(broker) => {
+                self.brokers.insert(broker);
+            }
+            Kind::Flaw(flaw) => {
+                self.flaws.insert(flaw);
+            }
+            Kind::Other => {}
+        }
+        Ok(())
+    }
+
+    /// A file that does not exist has no entries.
+    fn add_entries_of(&mut self, path: &Path) -> io::Result<()> {
+        let Some(bytes) = read_if_there(path)? else { return Ok(()) };
+        if bytes.is_empty() {
+            self.flaws.insert(Flaw::EmptyFile);
+        }
+        self.add_encoded(&bytes, Flaw::Damaged);
+        Ok(())
+    }
+
     /// A kill can cut the last entry short, and a power failure can leave zeros in the place of the last ones.
-    fn add_encoded(&mut self, bytes: &[u8]) {
-        let (entries, _) = bytes.as_chunks::<{ entry::SIZE }>();
-        for encoded in entries.iter().filter(|encoded| **encoded != [0; entry::SIZE]) {
+    fn add_encoded(&mut self, bytes: &[u8], if_invalid: Flaw) {
+        let (entries, _cut_short) = bytes.as_chunks::<{ entry::SIZE }>();
+        for encoded in entries.iter().filter(|encoded| **encoded != entry::BLANK) {
             match Entry::decode(encoded) {
                 Some(entry) => self.add(entry),
-                None => self.is_incomplete = true,
+                None => {
+                    self.flaws.insert(if_invalid);
+                }
             }
         }
     }
 
     fn entries(&self) -> Vec<Entry> {
-        let mut entries = Vec::new();
-        for (&id, account) in &self.accounts {
-            for (fact, spans) in [
-                (Fact::Acknowledged, &account.acknowledged),
-                (Fact::Deleted, &account.deleted),
-                (Fact::GivenUp, &account.given_up),
-            ] {
-                entries.extend(spans.iter().map(|&span| Entry { id, fact, span }));
-            }
-        }
-        entries
+        self.accounts.iter().flat_map(|(&id, account)| account.entries(id)).collect()
     }
 
+    /// The content of a file with these accounts. It is damaged if the files that they came from were.
     fn encode(&self) -> Vec<u8> {
-        let mut bytes = entry::encode_all(&self.entries());
-        if self.is_incomplete {
-            bytes.extend(entry::DAMAGED);
-        }
+        let mut bytes = if self.flaws.is_empty() { entry::BLANK } else { entry::DAMAGED }.to_vec();
+        bytes.extend(entry::encode_all(&self.entries()));
         bytes
     }
 }

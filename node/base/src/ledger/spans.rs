@@ -40,7 +40,8 @@ impl Span {
     /// Both, with the offsets between them.
     fn joined(self, other: &Span) -> Span {
         let between = self.from.max(other.from).since(self.to.min(other.to)).max(0);
-        let (from, to) = (self.from.min(other.from), self.to.max(other.to));
+        let from = self.from.min(other.from);
+        let to = self.to.max(other.to);
         let unacknowledged = self.unacknowledged + other.unacknowledged + between;
         Span { epoch: self.epoch, from, to, unacknowledged: unacknowledged.min(to.since(from) - 1) }
     }
@@ -59,23 +60,41 @@ impl Spans {
         self.0.is_empty()
     }
 
+    /// The offset after the last record of any epoch.
+    pub fn end(&self) -> Option<Offset> {
+        self.0.iter().map(|span| span.to).max()
+    }
+
+    pub fn last_epoch(&self) -> Option<i32> {
+        self.0.last().map(|span| span.epoch)
+    }
+
+    /// Whether at least one record belongs to the set.
+    pub fn is_certain(&self) -> bool {
+        self.0.iter().any(Span::is_certain)
+    }
+
+    pub fn add_all(&mut self, other: &Spans) {
+        self.extend(other.iter().copied());
+    }
+
     pub fn add(&mut self, span: Span) {
         if span.from >= span.to {
             return;
         }
-        let first = self.0.partition_point(|it| (it.epoch, it.to) < (span.epoch, span.from));
-        let after = self.0.partition_point(|it| (it.epoch, it.from) <= (span.epoch, span.to));
+        let first = self.0.partition_point(|own| (own.epoch, own.to) < (span.epoch, span.from));
+        let after = self.0.partition_point(|own| (own.epoch, own.from) <= (span.epoch, span.to));
         let joined = self.0[first..after].iter().fold(span, Span::joined);
         self.0.splice(first..after, [joined]);
     }
 
     /// The parts of these spans that are in `span`.
     pub fn inside(&self, span: Span) -> impl Iterator<Item = Span> {
-        let first = self.0.partition_point(|it| (it.epoch, it.to) <= (span.epoch, span.from));
+        let first = self.0.partition_point(|own| (own.epoch, own.to) <= (span.epoch, span.from));
         let overlapping = self.0[first..]
             .iter()
-            .take_while(move |it| it.epoch == span.epoch && it.from < span.to);
-        overlapping.map(move |it| it.part(it.from.max(span.from), it.to.min(span.to)))
+            .take_while(move |own| own.epoch == span.epoch && own.from < span.to);
+        overlapping.map(move |own| own.part(own.from.max(span.from), own.to.min(span.to)))
     }
 
     /// The parts of these spans that are in `other`.
@@ -103,6 +122,13 @@ impl Spans {
         Spans(left)
     }
 
+    /// The parts of these spans from this offset on, in any epoch.
+    #[must_use]
+    pub fn not_below(&self, offset: Offset) -> Spans {
+        let below = self.iter().map(|span| Span::new(span.epoch, Offset::ZERO..offset));
+        self.without(&below.collect())
+    }
+
     /// Joins the oldest spans of each epoch until it has at most `most`. Otherwise producers that take turns with
     /// `acks=1` and `acks=all` would need a span for each batch.
     pub fn limit(&mut self, most: usize) {
@@ -118,7 +144,9 @@ impl Spans {
 
 impl Extend<Span> for Spans {
     fn extend<I: IntoIterator<Item = Span>>(&mut self, spans: I) {
-        spans.into_iter().for_each(|span| self.add(span));
+        for span in spans {
+            self.add(span);
+        }
     }
 }
 

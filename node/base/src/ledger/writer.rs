@@ -1,33 +1,39 @@
-//! A shard's file of the ledger. New entries are appended, and a file that has grown is replaced by the sum of its entries.
+//! A shard's entries. It appends to one of two files. When that has grown, it goes on in the other one, and a [`SumJob`]
+//! empties the first. So the shard never waits for a sync.
 
 use std::fs::{self, File};
-use std::io::{self, Read, Write};
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use kraft_model::{NodeId, TopicId};
+use kraft_model::NodeId;
 use kraft_storage::descriptors::retry_for_descriptor;
 use tracing::warn;
 
-use super::{BEHIND, Entry, Fact, Ledger, entry};
+use super::flaw::UnwrittenMark;
+use super::sum::{SUM_AT, SumJob, shorten};
+use super::{Entry, Fact, Ledger, entry, files};
 
-/// A file is summed up at this size, or at twice the size of its last sum. Summing this up takes less than a millisecond.
-pub(super) const SUM_AT: usize = 256 << 10;
-/// The spans that a sum keeps for one leader epoch of a partition.
-pub(super) const SPANS_PER_EPOCH: usize = 16;
 /// The pause after a write has failed.
-const RETRY: Duration = Duration::from_secs(1);
+pub const RETRY: Duration = Duration::from_secs(1);
 /// As often as the checkpoints of the logs.
 const SYNC_AFTER: Duration = Duration::from_secs(5);
 
 pub struct LedgerWriter {
     dir: PathBuf,
-    path: PathBuf,
-    /// `None` before the first write, and after a sum or a failure.
+    /// The file that gets the next entries.
+    present: PathBuf,
+    other: PathBuf,
+    sum: PathBuf,
+    /// `None` before the first write to the present file, and after a failure.
     file: Option<File>,
     size: usize,
     sum_at: usize,
+    /// A [`SumJob`] has a clone.
+    summing: Arc<()>,
     unwritten: Vec<Entry>,
+    unwritten_mark: UnwrittenMark,
     /// Set while writes fail.
     retry_at: Option<Instant>,
     sync_at: Option<Instant>,
@@ -35,14 +41,19 @@ pub struct LedgerWriter {
 }
 
 impl LedgerWriter {
-    /// Continues the file of this shard.
+    /// Continues the files of this shard.
     pub fn new(dir: &Path, node: NodeId, shard: usize) -> LedgerWriter {
+        let present = dir.join(format!("{node}-{shard}"));
         LedgerWriter {
             dir: dir.to_owned(),
-            path: dir.join(format!("{node}-{shard}")),
+            unwritten_mark: UnwrittenMark::at(files::unwritten_mark(&present)),
+            present,
+            other: dir.join(format!("{node}-{shard}-b")),
+            sum: dir.join(format!("{node}-{shard}-sum")),
             file: None,
             size: 0,
             sum_at: SUM_AT,
+            summing: Arc::default(),
             unwritten: Vec::new(),
             retry_at: None,
             sync_at: None,
@@ -52,15 +63,20 @@ impl LedgerWriter {
 
     /// The entry is in the file after the next [`LedgerWriter::write`].
     pub fn note(&mut self, entry: Entry) {
-        self.has_unsynced_deletion |= entry.fact == Fact::Deleted;
-        let continues = |last: &Entry| {
-            (last.id, last.fact, last.span.epoch, last.span.to)
-                == (entry.id, entry.fact, entry.span.epoch, entry.span.from)
-        };
-        match self.unwritten.last_mut() {
-            Some(last) if continues(last) => last.span.to = entry.span.to,
-            _ => self.unwritten.push(entry),
+        if let Entry::Records { id, fact, span } = entry {
+            self.has_unsynced_deletion |= fact == Fact::Deleted;
+            if let Some(Entry::Records { id: last_id, fact: last_fact, span: last }) =
+                self.unwritten.last_mut()
+                && *last_id == id
+                && *last_fact == fact
+                && last.epoch == span.epoch
+                && last.to == span.from
+            {
+                last.to = span.to;
+                return;
+            }
         }
+        self.unwritten.push(entry);
     }
 
     /// The time of the next sync, or of the next attempt after a failed write.
@@ -68,123 +84,117 @@ impl LedgerWriter {
         self.retry_at.into_iter().chain(self.sync_at).min()
     }
 
-    /// Writes the new entries with one system call. `exists` says which topics the cluster still has.
+    /// Writes the new entries with one system call.
     ///
-    /// A full disk does not stop the broker. The entries then wait in memory, and the ledger says that it is incomplete.
-    pub fn write(&mut self, now: Instant, exists: &dyn Fn(TopicId) -> bool) {
-        if self.retry_at.map_or(self.unwritten.is_empty(), |at| now < at) {
+    /// A full disk does not stop the broker. The entries then wait in memory, and the ledger has a flaw until they are written.
+    pub fn write(&mut self, now: Instant) {
+        let is_due = match self.retry_at {
+            Some(retry_at) => retry_at <= now,
+            None => !self.unwritten.is_empty(),
+        };
+        if !is_due {
             return;
         }
-        match retry_for_descriptor(|| self.append(exists)) {
+        match retry_for_descriptor(|| self.append()) {
             Ok(()) => {
                 self.unwritten.clear();
+                self.unwritten_mark.clear();
+                self.retry_at = None;
                 self.plan_sync(now);
-                if self.retry_at.take().is_some() {
-                    // If it stays, `--verify` only doubts more than it must.
-                    let _ = fs::remove_file(self.behind());
-                }
             }
             Err(error) => {
-                if self.retry_at.replace(now + RETRY).is_none() {
-                    let (path, is_marked) =
-                        (self.path.display(), File::create(self.behind()).is_ok());
-                    warn!(%error, %path, is_marked, "acknowledgements cannot be noted for --verify");
-                }
-                let mut waiting = Ledger::default();
-                self.unwritten.drain(..).for_each(|entry| waiting.add(entry));
-                shorten(&mut waiting, exists);
-                (self.file, self.unwritten) = (None, waiting.entries());
+                self.unwritten_mark.set(&error);
+                self.retry_at = Some(now + RETRY);
+                self.shorten_unwritten();
             }
         }
     }
 
-    /// Starts the sync of the file in the background, if it is due. Only a real power failure needs that.
+    /// Goes on in the other file, if the present one is full and the last job has ended.
+    pub fn take_sum_job(&mut self) -> Option<SumJob> {
+        if self.size < self.sum_at || Arc::get_mut(&mut self.summing).is_none() {
+            return None;
+        }
+        std::mem::swap(&mut self.present, &mut self.other);
+        self.file = None;
+        self.size = 0;
+        let last_sum = fs::metadata(&self.sum).map_or(0, |sum| sum.len() as usize);
+        // Entries that a failed job has left do not count, or each write would start another job.
+        let left = fs::metadata(&self.present).map_or(0, |file| file.len() as usize);
+        self.sum_at = left + SUM_AT.max(last_sum);
+        Some(SumJob {
+            dir: self.dir.clone(),
+            full: self.other.clone(),
+            sum: self.sum.clone(),
+            _running: Arc::clone(&self.summing),
+        })
+    }
+
+    /// Starts the sync of the files in the background, if it is due. Only a real power failure needs that.
     pub fn sync(&mut self, now: Instant) {
-        if self.sync_at.take_if(|at| *at <= now).is_none() {
+        if self.sync_at.take_if(|sync_at| *sync_at <= now).is_none() {
             return;
         }
-        let paths = [self.path.clone(), self.dir.clone()];
+        let dir = self.dir.clone();
+        let paths = [self.present.clone(), self.other.clone()];
         drop(kraft_platform::spawn_blocking(move || {
-            for path in paths {
-                if let Err(error) = retry_for_descriptor(|| File::open(&path)?.sync_all()) {
-                    warn!(%error, path = %path.display(), "the ledger cannot be synced");
-                }
+            if let Err(error) = files::sync_with_names(&dir, &paths) {
+                warn!(%error, dir = %dir.display(), "the ledger of --verify cannot be synced");
             }
         }));
     }
 
-    /// Without an acknowledgement the ledger only misses a loss. Without a deletion it would ask for records that are
-    /// rightly gone, so that does not wait.
+    /// Without a deletion the ledger would ask for records that are rightly gone, so that does not wait.
     fn plan_sync(&mut self, now: Instant) {
-        let is_urgent = std::mem::take(&mut self.has_unsynced_deletion);
-        let at = if is_urgent { now } else { self.sync_at.unwrap_or(now + SYNC_AFTER) };
-        self.sync_at = Some(at).filter(|_| !kraft_storage::fs::skips_syncs());
-    }
-
-    /// It names the process, because the next one does not have the entries that wait.
-    fn behind(&self) -> PathBuf {
-        self.path.with_extension(format!("{}.{BEHIND}", std::process::id()))
-    }
-
-    fn append(&mut self, exists: &dyn Fn(TopicId) -> bool) -> io::Result<()> {
-        if self.size >= self.sum_at {
-            self.sum_up(exists)?;
+        if kraft_storage::fs::skips_syncs() {
+            return;
         }
+        if std::mem::take(&mut self.has_unsynced_deletion) {
+            self.sync_at = Some(now);
+        } else {
+            self.sync_at.get_or_insert(now + SYNC_AFTER);
+        }
+    }
+
+    fn shorten_unwritten(&mut self) {
+        let mut waiting = Ledger::default();
+        for entry in self.unwritten.drain(..) {
+            waiting.add(entry);
+        }
+        shorten(&mut waiting);
+        self.unwritten = waiting.entries();
+    }
+
+    fn append(&mut self) -> io::Result<()> {
         let mut file = match self.file.take() {
             Some(file) => file,
             None => self.open()?,
         };
         let bytes = entry::encode_all(&self.unwritten);
         file.write_all(&bytes)?;
-        (self.file, self.size) = (Some(file), self.size + bytes.len());
+        self.file = Some(file);
+        self.size += bytes.len();
         Ok(())
     }
 
     /// Also removes a last entry that was cut short.
     fn open(&mut self) -> io::Result<File> {
-        let file = File::options().append(true).create(true).open(&self.path)?;
+        if !self.present.try_exists()? {
+            // Neither a reader nor a kill may find it empty.
+            let draft = self.present.with_extension("new");
+            fs::write(&draft, entry::BLANK)?;
+            fs::rename(&draft, &self.present)?;
+        }
+        let mut file = File::options().append(true).open(&self.present)?;
+        if file.metadata()?.len() == 0 {
+            // New entries must not hide that the earlier ones are gone.
+            file.write_all(&entry::DAMAGED)?;
+        }
         let size = file.metadata()?.len() as usize;
         self.size = size - size % entry::SIZE;
         if self.size < size {
             file.set_len(self.size as u64)?;
         }
         Ok(file)
-    }
-
-    fn sum_up(&mut self, exists: &dyn Fn(TopicId) -> bool) -> io::Result<()> {
-        let (mut own, mut bytes) = (Ledger::default(), Vec::with_capacity(self.size));
-        File::open(&self.path)?.read_to_end(&mut bytes)?;
-        own.add_encoded(&bytes);
-        shorten(&mut own, exists);
-        let mut sum = own.encode();
-        // Few sums are so large, and only they are worth reading the files of all shards.
-        if sum.len() > SUM_AT / 2 {
-            forget_deleted(&mut own, &Ledger::read(&self.dir)?);
-            sum = own.encode();
-        }
-        let next = self.path.with_extension("new");
-        fs::write(&next, &sum)?;
-        fs::rename(&next, &self.path)?;
-        self.has_unsynced_deletion |= own.accounts.values().any(|it| !it.deleted.is_empty());
-        (self.file, self.size, self.sum_at) = (None, sum.len(), SUM_AT.max(2 * sum.len()));
-        Ok(())
-    }
-}
-
-fn shorten(ledger: &mut Ledger, exists: &dyn Fn(TopicId) -> bool) {
-    ledger.accounts.retain(|id, _| exists(id.topic));
-    for account in ledger.accounts.values_mut() {
-        account.acknowledged = account.owed();
-        account.acknowledged.limit(SPANS_PER_EPOCH);
-    }
-}
-
-/// Removes acknowledgements of records that any leader has deleted. A deletion goes when no file has them any more.
-fn forget_deleted(own: &mut Ledger, all: &Ledger) {
-    for (id, account) in &mut own.accounts {
-        let Some(of_all) = all.accounts.get(id) else { continue };
-        account.acknowledged = account.acknowledged.without(&of_all.deleted);
-        account.deleted = account.deleted.within(&of_all.acknowledged);
-        account.given_up = account.given_up.without(&of_all.deleted);
     }
 }

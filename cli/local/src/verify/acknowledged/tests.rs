@@ -1,4 +1,4 @@
-use kraft_model::LeaderEpoch;
+use kraft_model::{LeaderEpoch, Offset};
 use kraft_records::{RecordBatch, Records};
 use kraft_storage::Depth;
 

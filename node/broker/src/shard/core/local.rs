@@ -1,12 +1,15 @@
 //! Keeps the ledger of a local cluster: what this shard acknowledges with `acks=all`, and what it deletes on purpose.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::Instant;
 
 use kraft_base::ledger::{Entry, Fact, LedgerWriter, Span, Spans};
 use kraft_model::log::Log;
+use kraft_model::metadata::Partition;
 use kraft_model::replica::{Appended, Origin};
-use kraft_model::{Offset, TopicPartition};
+use kraft_model::{NodeId, Offset, TopicPartition};
 use kraft_records::Records;
 use kraft_storage::PartitionLog;
 
@@ -21,9 +24,35 @@ pub(crate) struct AwaitedBatch {
     pub offsets: i64,
 }
 
-pub(super) fn ledger_writer(common: &Common, shard: usize) -> Option<LedgerWriter> {
-    let dir = common.outside.faults.ledger_dir()?;
-    Some(LedgerWriter::new(dir, common.config.node_id, shard))
+/// A shard's part of the ledger.
+pub(super) struct ShardLedger {
+    writer: LedgerWriter,
+    unsettled: BTreeMap<TopicPartition, FoundRecords>,
+}
+
+/// What a log had at a start before which the ledger may have missed acknowledgements.
+struct FoundRecords {
+    records: Spans,
+    /// Whether the first metadata after the start said that this replica has all committed records.
+    was_complete: Option<bool>,
+}
+
+impl ShardLedger {
+    pub(super) fn of(common: &Common, shard: usize) -> Option<ShardLedger> {
+        let dir = common.outside.faults.ledger_dir()?;
+        let writer = LedgerWriter::new(dir, common.config.node_id, shard);
+        Some(ShardLedger { writer, unsettled: BTreeMap::new() })
+    }
+
+    fn note(&mut self, id: TopicPartition, fact: Fact, records: &Spans) {
+        for &span in records.iter() {
+            self.writer.note(Entry::Records { id, fact, span });
+        }
+    }
+}
+
+fn has_all_committed(partition: &Partition, node: NodeId) -> bool {
+    !partition.recovering && (partition.isr.contains(&node) || partition.elr.contains(&node))
 }
 
 impl Core {
@@ -55,41 +84,84 @@ impl Core {
         holes: &[Range<Offset>],
         patch: &[Records],
     ) {
-        let batches = patch.iter().flat_map(Records::batches);
-        let patched: Spans =
-            batches.map(|(_, it)| Span::new(it.leader_epoch.0, it.base..it.end())).collect();
-        holes.iter().for_each(|hole| self.note(id, Fact::GivenUp, hole.clone(), &patched));
+        let mut patched = Spans::default();
+        for (_, batch) in patch.iter().flat_map(Records::batches) {
+            patched.add(Span::new(batch.leader_epoch.0, batch.base..batch.end()));
+        }
+        for hole in holes {
+            self.note(id, Fact::GivenUp, hole.clone(), &patched);
+        }
         self.write_ledger();
     }
 
-    pub(crate) fn write_ledger(&mut self) {
-        let Some(ledger) = &mut self.ledger else { return };
-        ledger.write(self.now, &|topic| self.image.topic(topic).is_some());
+    /// The ledger gets these records of the log when this broker has committed them as the leader.
+    pub(crate) fn settle_when_leading(&mut self, id: TopicPartition, records: Spans) {
+        if let Some(ledger) = &mut self.ledger {
+            ledger.unsettled.insert(id, FoundRecords { records, was_complete: None });
+        }
     }
 
-    pub(crate) fn sync_ledger(&mut self) {
+    /// Follows each step of a replica.
+    pub(super) fn settle_found_records(&mut self, id: TopicPartition) {
+        let Some(ledger) = &mut self.ledger else { return };
+        let Some(found) = ledger.unsettled.get_mut(&id) else { return };
+        let Some(slot) = self.slots.get(&id) else { return };
+        let is_complete = has_all_committed(&slot.partition, self.config.node_id);
+        let was_complete = *found.was_complete.get_or_insert(is_complete);
+        if !slot.replica.is_leader() {
+            return;
+        }
+        let end = found.records.end().unwrap_or_default().min(slot.end());
+        if slot.replica.high_watermark() < end {
+            return;
+        }
+        let committed = by_epoch(&slot.log, slot.start()..end).within(&found.records);
+        let has_all = found.records.not_below(slot.start()).without(&committed).is_empty();
+        ledger.unsettled.remove(&id);
+        ledger.note(id, Fact::Acknowledged, &committed);
+        // Any other leader may lack acknowledged records that another replica has found.
+        if was_complete && has_all {
+            ledger.writer.note(Entry::Settled { id, epoch: slot.replica.leader_epoch().0 });
+        }
+    }
+
+    pub(crate) fn write_ledger(&mut self) {
         if let Some(ledger) = &mut self.ledger {
-            ledger.sync(self.now);
+            ledger.writer.write(self.now);
+        }
+    }
+
+    /// Starts the sync and the sum in the background, if they are due.
+    pub(crate) fn sync_ledger(&mut self) {
+        let Some(ledger) = &mut self.ledger else { return };
+        ledger.writer.sync(self.now);
+        if let Some(job) = ledger.writer.take_sum_job() {
+            let image = Arc::clone(&self.image);
+            drop(kraft_platform::spawn_blocking(move || {
+                job.run(&|topic| image.topic(topic).is_some());
+            }));
         }
     }
 
     pub(super) fn ledger_due(&self) -> Option<Instant> {
-        self.ledger.as_ref()?.next_due()
+        self.ledger.as_ref()?.writer.next_due()
     }
 
     fn note(&mut self, id: TopicPartition, fact: Fact, offsets: Range<Offset>, except: &Spans) {
-        let Some((ledger, slot)) = self.ledger.as_mut().zip(self.slots.get(&id)) else { return };
-        let mut spans = by_epoch(&slot.log, offsets);
+        let Some(ledger) = &mut self.ledger else { return };
+        let Some(slot) = self.slots.get(&id) else { return };
+        let mut records = by_epoch(&slot.log, offsets);
         if !except.is_empty() {
-            spans = spans.without(except);
+            records = records.without(except);
         }
-        spans.iter().for_each(|&span| ledger.note(Entry { id, fact, span }));
+        ledger.note(id, fact, &records);
     }
 }
 
 /// The log's records at these offsets.
-fn by_epoch(log: &PartitionLog, offsets: Range<Offset>) -> Spans {
-    let (mut spans, mut from) = (Spans::default(), offsets.start.max(log.start()));
+pub(crate) fn by_epoch(log: &PartitionLog, offsets: Range<Offset>) -> Spans {
+    let mut spans = Spans::default();
+    let mut from = offsets.start.max(log.start());
     while from < offsets.end {
         // Only damage at the log's start has no epoch.
         let Some(epoch) = log.epoch_at(from) else {

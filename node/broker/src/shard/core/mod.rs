@@ -25,7 +25,6 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Instant;
 
-use kraft_base::ledger::LedgerWriter;
 use kraft_base::limits::time_slice::TimeSlice;
 use kraft_base::partitions::PartitionView;
 use kraft_base::trace::Recorder;
@@ -42,6 +41,7 @@ use super::common::Common;
 use super::handle::ShardHandle;
 use super::metrics::Metrics;
 use leadership::LeadershipWatcher;
+use local::ShardLedger;
 use outside::Outside;
 use timers::Timers;
 use watches::Watches;
@@ -49,7 +49,7 @@ use watches::Watches;
 pub(crate) use hosted::HostedReplica;
 pub(crate) use hosting::ChangedPartition;
 pub(crate) use live::LiveSettings;
-pub(crate) use local::AwaitedBatch;
+pub(crate) use local::{AwaitedBatch, by_epoch};
 pub(crate) use notice::Notice;
 pub(crate) use reads::{Planned, Room};
 pub(crate) use settings::Settings;
@@ -71,7 +71,7 @@ pub(crate) struct Core {
     pub handle: ShardHandle,
     pub outside: Outside,
     /// Only a local cluster has one.
-    ledger: Option<LedgerWriter>,
+    ledger: Option<ShardLedger>,
     timers: Timers,
     watchers: Watchers,
     notices: VecDeque<Notice>,
@@ -105,7 +105,7 @@ impl Core {
             recorder,
             handle,
             outside: Outside::new(common),
-            ledger: local::ledger_writer(common, index),
+            ledger: ShardLedger::of(common, index),
             timers: Timers::default(),
             watchers: Watchers::default(),
             notices: VecDeque::new(),

@@ -53,6 +53,7 @@ impl Core {
         } else {
             witness::with(|witness| witness.replica(place, replica, log));
         }
+        self.settle_found_records(id);
         // First, so that a fetch after a producer's response has the records.
         if effects.contains(&Effect::WakeFetches) {
             self.watchers.changes.changed(id);

@@ -25,7 +25,7 @@ use kraft_model::metadata::{Image, Inventory};
 use kraft_model::time::Time;
 use kraft_model::{BrokerEpoch, NodeId, Offset, Shipped, TopicPartition};
 use kraft_peer::cbor;
-use kraft_storage::{DirectoryState, FoundLog, LogManager, OpenError};
+use kraft_storage::{DirectoryState, FoundLog, LogManager, OpenError, Opened};
 use tokio::sync::{Semaphore, oneshot};
 
 use super::actor::{Shard, SharedLimits};
@@ -39,7 +39,7 @@ use super::metrics::Metrics;
 use super::router::ReplicationRouter;
 use super::threads::ShardThreads;
 use crate::aging::Aging;
-use ledger::{expect_acknowledged, note_boot};
+use ledger::{LedgerStart, Unsettled};
 use publisher::Publisher;
 use survivor::Survivor;
 
@@ -72,6 +72,14 @@ struct AtStart {
     lacks_checkpoints: bool,
     /// The logs without a loss, until the registration has them.
     complete: Mutex<Option<Vec<TopicPartition>>>,
+}
+
+/// The result of the part of a start that waits for the disk.
+struct OpenedLogs {
+    opened: Opened,
+    /// For each shard.
+    found: Vec<HashMap<TopicPartition, FoundLog>>,
+    unsettled: Unsettled,
 }
 
 /// Why the partitions cannot be started.
@@ -110,9 +118,13 @@ impl Partitions {
     ) -> Result<Partitions, StartError> {
         let ShardThreads { threads, shards, pool, router } = threads;
         let count = shards.len();
-        let has_lost_cache = directories.iter().any(|directory| !directory.is_intact);
-        let ledger = outside.faults.ledger_dir().map(Path::to_owned);
-        let (me, flushes) = (config.node_id, config.flush == FlushPolicy::BeforeAck);
+        let me = config.node_id;
+        let ledger_start = outside.faults.ledger_dir().map(|dir| LedgerStart {
+            dir: dir.to_owned(),
+            me,
+            directories: directories.clone(),
+            flushes_before_ack: config.flush == FlushPolicy::BeforeAck,
+        });
         let disks = LogManager::new(directories, config.open_files, background)?;
         let disks = Arc::new(disks.with_journal_bytes(config.journal_bytes));
         let (broker, metadata) = (outside.broker, config.metadata_log_dir.clone());
@@ -123,23 +135,21 @@ impl Partitions {
         let settings = Settings::of("", &Image::default(), &config);
         let open = move || {
             let mut opened = opening.open_all(settings.log, count)?;
-            if let Some(dir) = &ledger {
-                note_boot(dir, me, has_lost_cache && (!flushes || opened.is_damaged));
-                if has_lost_cache {
-                    expect_acknowledged(dir, &mut opened.logs);
-                }
-            }
+            let unsettled = ledger_start.map(|start| start.run(&mut opened)).unwrap_or_default();
             let found = by_shard_of(std::mem::take(&mut opened.logs), count);
-            Ok::<_, OpenError>((opened, found))
+            Ok::<_, OpenError>(OpenedLogs { opened, found, unsettled })
         };
-        let (opened, found) =
+        let OpenedLogs { opened, found, mut unsettled } =
             kraft_platform::spawn_blocking(open).await.map_err(|_| StartError::Interrupted)??;
         let common = Common::new(config, outside, Arc::clone(&disks), Arc::clone(&router));
         let limits = SharedLimits::new(&common.config);
         for (index, (found, (thread, queue))) in found.into_iter().zip(threads).enumerate() {
             let (trace, name) = (common.config.trace.as_ref(), format!("shard-{index}"));
             let recorder = Recorder::open(trace, common.outside.origin, &name)?;
-            let core = Core::new(index, &common, recorder, shards[index].clone());
+            let mut core = Core::new(index, &common, recorder, shards[index].clone());
+            for (id, records) in found.keys().filter_map(|id| unsettled.remove_entry(id)) {
+                core.settle_when_leading(id, records);
+            }
             Shard::new(core, found, &common, &limits).start(queue, &thread, pool.clone());
         }
         Ok(Partitions(Arc::new(Inner {
@@ -264,7 +274,12 @@ impl Partitions {
             return durability;
         }
         let disks = Arc::clone(&self.0.disks);
+        let ledger_dir = self.0.outside.faults.ledger_dir().map(Path::to_owned);
+        let me = self.0.me;
         let close = move || {
+            if let Some(dir) = &ledger_dir {
+                ledger::sync(dir, me);
+            }
             let closed = disks.close_journals();
             let closed =
                 closed.inspect_err(|error| tracing::error!(%error, "cannot empty a journal"));

@@ -121,10 +121,7 @@ fn open_after(archive: &Path, killed_starts: Option<fn(&Local)>) {
     }
     write_more(&local);
     level_10::assert_is_stored(&local);
-    // A kill can come between a coordinator's write and its replication. A ledger that begins then rightly has a gap.
-    let has_gap = killed_starts.is_some() && printed(&up).contains("lack their last records");
-    let waiver = if has_gap { " --waive ledger" } else { "" };
-    run(&local, &format!("status --verify --verify-checksums{waiver}"));
+    run(&local, "status --verify --verify-checksums");
 }
 
 /// The open transaction ends by its timeout or by a new producer. Only then consumers get a later one.

@@ -1,10 +1,11 @@
-//! Empty files in the ledger's directory, which say what the ledger covers.
+//! Begins the ledger of a cluster. Its brokers then add the records that they have already.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use kraft_base::ledger::ledger_dir;
+use kraft_output::{Context, Failure, notice, warn};
 
 use super::state::SupervisorState;
 
@@ -42,22 +43,34 @@ impl LedgerState {
     }
 }
 
-/// Creates the ledger of a cluster that has no records yet.
+/// From now on, a run by a release without a ledger makes this one outdated.
 pub fn create_empty_ledger(cluster: &Path) -> io::Result<()> {
-    fs::create_dir(ledger_dir(cluster))?;
-    mark_as_kept(cluster)
+    let dir = ledger_dir(cluster);
+    fs::create_dir_all(&dir)?;
+    File::create(dir.join(KEPT)).map(drop)
 }
 
-/// From now on, a run by a release without a ledger makes the ledger outdated.
-pub(crate) fn mark_as_kept(cluster: &Path) -> io::Result<()> {
-    File::create(ledger_dir(cluster).join(KEPT)).map(drop)
-}
-
-pub(crate) fn is_kept(cluster: &Path) -> bool {
+fn is_kept(cluster: &Path) -> bool {
     ledger_dir(cluster).join(KEPT).exists()
 }
 
-/// This file exists once the ledger has the records that were in the volume of a broker's container.
-pub(crate) fn volume_mark(cluster: &Path, broker: i32) -> PathBuf {
-    ledger_dir(cluster).join(format!("{broker}.volume"))
+/// Does nothing if the cluster has a ledger of its last run. No node may run.
+///
+/// # Errors
+/// If an outdated ledger cannot be deleted. It would look current after this start.
+pub fn begin_ledger(cluster: &Path) -> Result<(), Failure> {
+    let dir = ledger_dir(cluster);
+    match LedgerState::of(cluster) {
+        LedgerState::Current => return Ok(()),
+        LedgerState::Missing => {}
+        LedgerState::Outdated => {
+            notice("an older kraft has run this cluster, so --verify begins a new ledger");
+            fs::remove_dir_all(&dir).doing(|| format!("cannot delete {}", dir.display()))?;
+        }
+    }
+    if let Err(error) = create_empty_ledger(cluster) {
+        // Still true: the nodes run without a ledger, and `--verify` has a gap.
+        warn(format!("--verify cannot check records: cannot create {}: {error}", dir.display()));
+    }
+    Ok(())
 }
