@@ -10,7 +10,8 @@ use kraft_local::verify::{ClusterRef, verify};
 use kraft_output::{Failure, line};
 use kraft_storage::Depth;
 
-use crate::report::{self, VerdictArgs};
+use crate::junit::Body;
+use crate::report::{self, VerdictArgs, Verified};
 use crate::{logs, status, wait, whole};
 use kraft_local::chaos::{self, Schedule};
 
@@ -50,7 +51,8 @@ pub fn heal(args: &HealArgs) -> Result<(), Failure> {
     for (id, process) in cluster::heal(dir, &cluster)? {
         line(&format!("node {id} (pid {}) is resumed", process.pid))?;
     }
-    match block_on(recover(args, &cluster)).and(judge(&args.verdict, dir)) {
+    let Recovery { outcome, verify_case } = block_on(async { Ok(recover(args, &cluster).await) })?;
+    match outcome.and(judge(&args.verdict, dir, verify_case)) {
         Ok(()) => line("there are no ordered faults any more"),
         Err(failure) => {
             // The failure matters more than one in its explanation.
@@ -60,22 +62,25 @@ pub fn heal(args: &HealArgs) -> Result<(), Failure> {
     }
 }
 
-async fn recover(args: &HealArgs, cluster: &Cluster) -> Result<(), Failure> {
-    let dir = &args.dir.dir;
-    let allows_loss = args.verdict.allows_loss();
+struct Recovery {
+    outcome: Result<(), Failure>,
+    verify_case: Option<Body>,
+}
+
+async fn recover(args: &HealArgs, cluster: &Cluster) -> Recovery {
     let in_sync = if args.all { settle(args, cluster).await } else { Ok(()) };
-    // A loss can leave a partition without a leader. It is then the more important failure.
-    if args.verify {
-        let report = verify(ClusterRef { dir, cluster }, Depth::Headers).await?;
-        let report = report.allowing_loss(allows_loss);
-        // A reader that has gone must not end the checks.
-        drop(line(&report.text()));
-        report.conclude(&args.verdict.waivers)?;
-        if !args.all && !allows_loss {
-            settle(args, cluster).await?;
-        }
+    if !args.verify {
+        return Recovery { outcome: in_sync, verify_case: None };
     }
-    in_sync
+    let checked = verify(ClusterRef { dir: &args.dir.dir, cluster }, Depth::Headers).await;
+    // A reader that has gone must not end the checks.
+    let verified = Verified::judge(checked, &args.verdict, |text| drop(line(text)));
+    // A loss can leave a partition without a leader. It is then the more important failure.
+    let mut outcome = verified.outcome.and(in_sync);
+    if outcome.is_ok() && !args.all && !args.verdict.allows_loss() {
+        outcome = settle(args, cluster).await;
+    }
+    Recovery { outcome, verify_case: Some(verified.junit_case) }
 }
 
 /// Waits for leaders, and with `--all` for all replicas.
@@ -86,12 +91,12 @@ async fn settle(args: &HealArgs, cluster: &Cluster) -> Result<(), Failure> {
     wait::settle(&args.dir.client()?, Some(&args.dir.dir), &[], !args.all, RECOVERY).await
 }
 
-fn judge(verdict: &VerdictArgs, dir: &Path) -> Result<(), Failure> {
+fn judge(verdict: &VerdictArgs, dir: &Path, verify_case: Option<Body>) -> Result<(), Failure> {
     if !verdict.is_given() {
         return Ok(());
     }
     let found = verdict.report(dir, false)?;
     let printed = line(report::text(&found).trim_end());
     // This ends one test of many, which need not have a client.
-    verdict.conclude(&found, Schedule::load(dir).as_ref(), Vec::new()).and(printed)
+    verdict.conclude(&found, Schedule::load(dir).as_ref(), Vec::new(), verify_case).and(printed)
 }

@@ -89,7 +89,7 @@ pub(crate) fn finding(it: &Finding) -> String {
 }
 
 /// A case for each finding, and a passed one for each kind without any.
-pub(super) fn junit(report: &Report, judgement: &Judgement) -> String {
+pub(super) fn junit(report: &Report, judgement: &Judgement, verify_case: Option<Body>) -> String {
     let mut suite = Suite::new("report");
     for found in &report.findings {
         let body = match found.level {
@@ -100,6 +100,9 @@ pub(super) fn junit(report: &Report, judgement: &Judgement) -> String {
     }
     let absent = Kind::ALL.iter().filter(|kind| report.findings.iter().all(|it| it.kind != **kind));
     absent.for_each(|kind| suite.add(kind.name(), 0.0, Body::Empty));
+    if let Some(body) = verify_case {
+        suite.add("verify", 0.0, body);
+    }
     suite.add_gaps(judgement);
     suite.document()
 }

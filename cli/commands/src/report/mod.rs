@@ -2,6 +2,7 @@
 
 mod forms;
 mod observer;
+mod verified;
 
 use std::path::{Path, PathBuf};
 
@@ -16,6 +17,9 @@ pub(crate) use forms::{finding, text};
 use kraft_local::chaos::Schedule;
 pub(crate) use observer::start;
 pub use observer::{ObserveArgs, observe};
+pub(crate) use verified::Verified;
+
+use crate::junit::Body;
 
 /// Show what clients have done wrong, in a cluster that was started with --report
 ///
@@ -108,6 +112,7 @@ impl VerdictArgs {
         report: &Report,
         chaos: Option<&Schedule>,
         gaps: Vec<Gap>,
+        verify_case: Option<Body>,
     ) -> Result<(), Failure> {
         let judgement = self.waivers.judge(self.strict && accuses(report), gaps);
         let mut json = serde_json::json!(report);
@@ -118,9 +123,8 @@ impl VerdictArgs {
             json["error"] = gap.what.as_str().into();
         }
         let json = format!("{json:#}\n");
-        for (path, text) in
-            [(&self.report_json, json), (&self.report_junit, forms::junit(report, &judgement))]
-        {
+        let junit = forms::junit(report, &judgement, verify_case);
+        for (path, text) in [(&self.report_json, json), (&self.report_junit, junit)] {
             path.iter().try_for_each(|path| write_file(path, &text))?;
         }
         judgement.conclude("nothing was tested")
@@ -151,5 +155,5 @@ pub fn run(args: &ReportArgs) -> Result<(), Failure> {
         chaos.as_ref().map(|it| format!("\n{}", it.text(accuses(&report)))).unwrap_or_default();
     let printed = args.output.answer(&report, |report| text(report) + &faults);
     let gaps = Vec::from_iter(without_clients(&report).filter(|_| args.verdict.strict));
-    args.verdict.conclude(&report, chaos.as_ref(), gaps).and(printed)
+    args.verdict.conclude(&report, chaos.as_ref(), gaps, None).and(printed)
 }

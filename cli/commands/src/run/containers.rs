@@ -59,7 +59,7 @@ pub(super) async fn run(args: &RunArgs, program: &Path) -> Result<(), Failure> {
     if !args.is_reported() {
         return outcome;
     }
-    let reported = conclude(args, &report, args.chaos.then_some(&schedule), outcome.is_err());
+    let reported = conclude(args, &report, args.chaos.then_some(&schedule), outcome.is_err(), None);
     both(outcome, reported)
 }
 

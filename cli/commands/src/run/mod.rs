@@ -14,7 +14,7 @@ use kraft_local::cluster::{
     with_causes,
 };
 use kraft_local::target::{BOOTSTRAP_VARIABLES, REMOTE_VARIABLES};
-use kraft_local::verify::{ClusterRef, verify};
+use kraft_local::verify::{self, ClusterRef};
 use kraft_output::{Context, Failure, Gap, command, counted, notice};
 use kraft_storage::Depth;
 use kraft_transfer::fixture::Selection;
@@ -22,8 +22,9 @@ use kraft_verdict::Report;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::LocalSet;
 
+use super::junit::Body;
 use super::new_cluster::NewClusterArgs;
-use super::report::{self, VerdictArgs};
+use super::report::{self, VerdictArgs, Verified};
 use super::up::this_binary;
 use super::{fixture, whole};
 use kraft_local::chaos::{self, Chaos, Schedule};
@@ -128,12 +129,17 @@ async fn run_with(cluster: &Ephemeral, args: &RunArgs) -> Result<(), Failure> {
     if !ended.success() {
         explain_failure(cluster, args.chaos);
     }
-    let verified = if args.verify { judge(cluster, args).await } else { Ok(()) };
-    let outcome = both(passed_on(ended), verified);
+    let mut outcome = passed_on(ended);
+    let mut verify_case = None;
+    if args.verify {
+        let verified = Verified::judge(verify(cluster).await, &args.verdict, notice);
+        outcome = both(outcome, verified.outcome);
+        verify_case = Some(verified.junit_case);
+    }
     let reported = match args.is_reported() {
-        true => last_report(cluster, args)
-            .await
-            .and_then(|report| conclude(args, &report, schedule.as_ref(), outcome.is_err())),
+        true => last_report(cluster, args).await.and_then(|report| {
+            conclude(args, &report, schedule.as_ref(), outcome.is_err(), verify_case)
+        }),
         false => Ok(()),
     };
     let outcome = both(outcome, reported);
@@ -180,6 +186,7 @@ fn conclude(
     report: &Report,
     chaos: Option<&Schedule>,
     has_failed: bool,
+    verify_case: Option<Body>,
 ) -> Result<(), Failure> {
     notice(&format!("\n{}", report::text(report).trim_end()));
     if let Some(schedule) = chaos {
@@ -196,7 +203,7 @@ fn conclude(
         Gap::new("faults", "the command has ended before the first fault")
             .next("let its clients work for longer")
     });
-    args.verdict.conclude(report, chaos, clients.into_iter().chain(faults).collect())
+    args.verdict.conclude(report, chaos, clients.into_iter().chain(faults).collect(), verify_case)
 }
 
 async fn save(cluster: &Ephemeral, file: &Path) -> Result<String, Failure> {
@@ -264,7 +271,7 @@ async fn execute(command: &mut Command) -> Result<ExitStatus, Failure> {
     }
 }
 
-async fn judge(cluster: &Ephemeral, args: &RunArgs) -> Result<(), Failure> {
+async fn verify(cluster: &Ephemeral) -> Result<verify::Report, Failure> {
     // The command may have added or removed nodes.
     let nodes = Cluster::load(&cluster.dir)?;
     // Logs of nodes that were just killed cannot be checked yet.
@@ -273,10 +280,7 @@ async fn judge(cluster: &Ephemeral, args: &RunArgs) -> Result<(), Failure> {
         return Err(with_causes(failure, &cluster.dir, &nodes));
     }
     let local = ClusterRef { dir: &cluster.dir, cluster: &nodes };
-    let report = verify(local, Depth::Headers).await?;
-    let report = report.allowing_loss(args.verdict.allows_loss());
-    notice(&report.text());
-    report.conclude(&args.verdict.waivers)
+    verify::verify(local, Depth::Headers).await
 }
 
 /// The command's exit code. After a signal it is 128 and the signal's number, as in a shell.
