@@ -18,6 +18,7 @@ class Step:
         self.label = label
         self.conditions: dict[str, Term] = {}
         self.recalled: list[tuple[InvariantsAbout[Any], Term]] = []
+        self.theorem_values: list[Sequence[Term]] = []
         self.lemmas: dict[str, Term] = {}
 
     def choose(self, name: str, sort: Sort) -> Term:
@@ -41,6 +42,10 @@ class Step:
     def recall(self, invariants: InvariantsAbout[Any], value: Term) -> None:
         """The solver needs to know what held for this value before the step. See `Protocol.on_demand`."""
         self.recalled.append((invariants, value))
+
+    def recall_theorem(self, *values: Term) -> None:
+        """The solver needs to know that the theorem held for these values before the step. See `Protocol.general_theorem`."""
+        self.theorem_values.append(values)
 
     def conclude(self, lemma: str, formula: Term) -> None:
         """This follows from the invariants and the conditions. It is proved first, and then used."""
@@ -71,6 +76,18 @@ class Scene(Generic[State]):
 
 
 @dataclass(frozen=True)
+class GeneralTheorem:
+    """An invariant about constants of which nothing is assumed. So the induction proves it for all their values at once, and
+    a step may use it for other values. It must not speak of bookkeeping that depends on the constants.
+    """
+
+    sentence: str
+    about: Callable[..., Term]
+    """Takes a state and a value for each constant."""
+    constants: Sequence[Term]
+
+
+@dataclass(frozen=True)
 class Protocol(Generic[State]):
     name: str
     sorts: Sequence[Sort]
@@ -88,3 +105,4 @@ class Protocol(Generic[State]):
     on_demand: Mapping[InvariantsAbout[State], Sort] = field(default_factory=dict)
     """More invariants, for each value of a sort. With a quantifier they would leave the decidable fragment. So they are proved
     for one unknown value, and used only for that and for the values that a step recalls."""
+    general_theorem: GeneralTheorem | None = None

@@ -46,6 +46,8 @@ class Prover(Generic[State]):
         invariants = list(self.protocol.invariants(state).items())
         for about, sort in self.protocol.on_demand.items():
             invariants += about(state, constant(f"any {sort.name}", sort)).items()
+        if theorem := self.protocol.general_theorem:
+            invariants.append((theorem.sentence, theorem.about(state, *theorem.constants)))
         if len(dict(invariants)) < len(invariants):
             raise ValueError("two invariants have the same sentence")
         return dict(invariants)
@@ -59,7 +61,19 @@ class Prover(Generic[State]):
             if about not in self.protocol.on_demand:
                 raise ValueError(f"'{name}' recalls something that is not proved")
             known += about(self.protocol.state, value).values()
+        known += self.recalled_theorem(name, step)
         return Transition(name, step.conditions, known, step.lemmas, changed)
+
+    def recalled_theorem(self, name: str, step: Step) -> list[Term]:
+        theorem = self.protocol.general_theorem
+        if not theorem:
+            if step.theorem_values:
+                raise ValueError(f"'{name}' recalls something that is not proved")
+            return []
+        assumed = all_of(*step.conditions.values()).symbols
+        if any(value.symbols <= assumed for value in theorem.constants):
+            raise ValueError(f"'{name}' assumes something about a constant of the general theorem")
+        return [theorem.about(self.protocol.state, *values) for values in step.theorem_values]
 
     def prove(self, claim: str, known: list[Term], conclusion: Term) -> Result:
         return Result(claim, Answer.IMPOSSIBLE, *decide(self.protocol.sorts, [*self.protocol.axioms, *known, ~conclusion]))

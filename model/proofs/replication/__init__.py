@@ -2,9 +2,9 @@
 
 from .. import logs
 from ..logic import Term, all_of, some
-from ..protocol import Protocol, Scene
-from . import broker_steps, controller_steps
-from .invariants import invariants
+from ..protocol import GeneralTheorem, Protocol, Scene
+from . import broker_steps, controller_steps, follower_steps, leader_steps
+from .invariants import invariants, is_acknowledged, later_leaders_have
 from .state import COMMIT_EPOCH, RECORDS, BrokerEpoch, PartitionEpoch, State, Version, broker, start
 
 
@@ -14,6 +14,14 @@ def eligible_replica_lacks_records(state: State) -> Term:
 
 def later_epoch_has_leader(state: State) -> Term:
     return some(broker, holds=all_of(state.is_leading(broker), COMMIT_EPOCH < state.epoch_of(broker)))
+
+
+def log_starts_behind_records(state: State) -> Term:
+    return some(broker, holds=logs.has(state.log_start(broker), RECORDS))
+
+
+def no_broker_is_sound(state: State) -> Term:
+    return ~state.counts_losses()
 
 
 STORY: list[Scene[State]] = [
@@ -27,10 +35,12 @@ STORY: list[Scene[State]] = [
     Scene("a follower fetches"),
     Scene("a leader takes a fetch"),
     Scene("a leader commits"),
-    Scene("a leader acknowledges", lambda state: state.acknowledged(RECORDS)),
+    Scene("a leader acknowledges", lambda state: all_of(is_acknowledged(state), state.counts_losses())),
     Scene("a broker loses data", eligible_replica_lacks_records),
     Scene("the controller changes a partition"),
     Scene("a replica enters an epoch", later_epoch_has_leader),
+    Scene("a leader deletes records", log_starts_behind_records),
+    Scene("the count of losses begins again", no_broker_is_sound),
 ]
 
 PROTOCOL = Protocol(
@@ -39,8 +49,13 @@ PROTOCOL = Protocol(
     axioms=logs.axioms(),
     state=State(),
     start=start,
-    steps=broker_steps.step.by_name | controller_steps.step.by_name,
+    steps=leader_steps.step.by_name | follower_steps.step.by_name | broker_steps.step.by_name | controller_steps.step.by_name,
     invariants=invariants,
-    is_of_interest=lambda state: state.acknowledged(RECORDS),
+    is_of_interest=is_acknowledged,
     story=STORY,
+    general_theorem=GeneralTheorem(
+        "THEOREM: each leader from the epoch of their commit on has had committed records",
+        about=later_leaders_have,
+        constants=[RECORDS, COMMIT_EPOCH],
+    ),
 )

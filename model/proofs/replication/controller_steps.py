@@ -2,10 +2,10 @@
 
 from dataclasses import replace
 
-from ..logic import FALSE, Bool, Function, Term, all_of, any_of, every, if_else, implies, some
+from ..logic import FALSE, Bool, Function, Term, all_of, any_of, every, if_else, implies
 from ..logs import Epoch, Node
 from ..protocol import Step, Steps
-from .state import COMMIT_EPOCH, BrokerEpoch, PartitionEpoch, State, Version, broker, is_sound, version
+from .state import COMMIT_EPOCH, BrokerEpoch, PartitionEpoch, State, Version, broker, version
 
 step = Steps[State]()
 
@@ -111,10 +111,10 @@ def keep_enough_eligible(it: Step, now: State, after: State) -> None:
     is_eligible = after.is_eligible(after.latest(), broker)
     all_stay = every(broker, where=[now.is_eligible(now.latest(), broker), ~is_reported(broker)], holds=is_eligible)
     it.require("all that lost no data stay eligible, or min.insync.replicas are eligible", any_of(all_stay, are_enough))
-    it.given("no loss is reported of a sound broker", every(broker, where=[is_reported(broker)], holds=~is_sound(broker)))
+    it.given("no loss is reported of a sound broker", every(broker, where=[is_reported(broker)], holds=~now.is_sound(broker)))
     it.given(
         "fewer than min.insync.replicas brokers lose data",
-        implies(are_enough, some(broker, holds=all_of(is_eligible, is_sound(broker)))),
+        implies(all_of(now.counts_losses(), are_enough), after.has_sound_eligible_replica()),
     )
 
 
@@ -139,6 +139,18 @@ def next_version(it: Step, now: State) -> State:
         has_min_isr=now.has_min_isr.set(new, to=it.choose("has min.insync.replicas", Bool)),
         is_elected=now.is_elected.set(epoch, to=Function(is_leader)),
     )
+
+
+@step("the count of losses begins again")
+def count_losses_anew(it: Step, now: State) -> State:
+    """Nothing happens in the cluster. Brokers that have lost data and registered since may be called sound again."""
+    after = replace(now, is_sound=it.choose_function("is sound from now on", Node, Bool))
+    it.given(
+        "a loss that is not registered yet counts again",
+        every(broker, where=[now.has_lost_data(broker)], holds=~after.is_sound(broker)),
+    )
+    it.given("a count begins with a sound eligible replica", implies(after.counts_losses(), after.has_sound_eligible_replica()))
+    return after
 
 
 @step("the controller registers a process")

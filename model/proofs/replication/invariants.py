@@ -9,7 +9,8 @@ commit is only possible.
 """
 
 from ..logic import Term, all_of, any_of, every, implies, some
-from ..logs import has
+from ..logs import EMPTY, has
+from .log_invariants import about_divergence, about_leader_epochs, about_starts
 from .state import (
     COMMIT_EPOCH,
     RECORDS,
@@ -18,7 +19,6 @@ from .state import (
     broker_epoch,
     epoch,
     follower,
-    is_sound,
     later_version,
     log,
     part,
@@ -28,22 +28,51 @@ from .state import (
 
 
 def invariants(state: State) -> dict[str, Term]:
-    parts = [theorems, about_metadata, about_brokers, about_proposals, about_the_commit_epoch, about_later_epochs]
+    parts = [
+        theorems,
+        about_leader_epochs,
+        about_divergence,
+        about_starts,
+        about_metadata,
+        about_brokers,
+        about_proposals,
+        about_the_commit_epoch,
+        about_later_epochs,
+    ]
     return {sentence: formula for about in parts for sentence, formula in about(state).items()}
 
 
+def is_acknowledged(state: State) -> Term:
+    """COMMIT_EPOCH may be any epoch, so this is true of each acknowledged record for one choice."""
+    return all_of(state.acknowledged(RECORDS), state.commit_epoch(RECORDS) == COMMIT_EPOCH)
+
+
+def later_leaders_have(state: State, records: Term, commit_epoch: Term) -> Term:
+    is_committed = all_of(records != EMPTY, state.committed(records), state.commit_epoch(records) == commit_epoch)
+    has_later_leader = all_of(commit_epoch <= epoch, state.has_begun(epoch))
+    return every(epoch, where=[is_committed, has_later_leader], holds=state.leader_had(epoch, records))
+
+
 def theorems(state: State) -> dict[str, Term]:
-    is_acknowledged, is_eligible = state.acknowledged(RECORDS), state.is_eligible(state.latest(), broker)
+    is_eligible = state.is_eligible(state.latest(), broker)
+    # A log includes the records below its start. So "has" means "has or has deleted", and the third theorem limits deletions.
     return {
         "THEOREM: an acknowledged record is durable on each eligible replica that has not just lost data": every(
-            broker, where=[is_acknowledged, is_eligible, ~state.has_lost_data(broker)], holds=has(state.durable(broker), RECORDS)
+            broker,
+            where=[is_acknowledged(state), is_eligible, ~state.has_lost_data(broker)],
+            holds=has(state.durable(broker), RECORDS),
         ),
         "THEOREM: each leader from the epoch of its commit on has an acknowledged record": every(
             broker,
-            where=[is_acknowledged, state.is_leading(broker), COMMIT_EPOCH <= state.epoch_of(broker)],
+            where=[is_acknowledged(state), state.is_leading(broker), COMMIT_EPOCH <= state.epoch_of(broker)],
             holds=has(state.log(broker), RECORDS),
         ),
-        "THEOREM: a broker that never loses data is eligible": some(broker, holds=all_of(is_eligible, is_sound(broker))),
+        "THEOREM: a log starts behind a record only if a leader has committed and deleted it": every(
+            broker, where=[has(state.log_start(broker), RECORDS)], holds=all_of(state.committed(RECORDS), state.deleted(RECORDS))
+        ),
+        "THEOREM: while few brokers lose data, one that loses none is eligible": implies(
+            state.counts_losses(), state.has_sound_eligible_replica()
+        ),
     }
 
 
@@ -116,26 +145,30 @@ def about_brokers(state: State) -> dict[str, Term]:
             broker, holds=all_of(has(own_log, state.durable(broker)), has(own_log, state.high_watermark(broker)))
         ),
         "each log was written, and each high watermark committed": every(
-            broker, holds=all_of(state.written(own_log), state.committed(state.high_watermark(broker)))
+            broker, holds=all_of(state.written(own_log), state.is_committed_by(own_epoch, state.high_watermark(broker)))
         ),
         "records are written and committed with all before them": every(
             log,
             part,
             where=[has(log, part)],
-            holds=all_of(implies(state.written(log), state.written(part)), implies(state.committed(log), state.committed(part))),
+            holds=all_of(
+                implies(state.written(log), state.written(part)),
+                implies(state.committed(log), state.is_committed_by(state.commit_epoch(log), part)),
+            ),
         ),
         "acknowledged records are committed": implies(state.acknowledged(RECORDS), state.committed(RECORDS)),
         "a broker that has lost data is down, and not sound": every(
-            broker, where=[state.has_lost_data(broker)], holds=all_of(~state.is_running(broker), ~is_sound(broker))
+            broker, where=[state.has_lost_data(broker)], holds=all_of(~state.is_running(broker), ~state.is_sound(broker))
         ),
         "a leader runs, was elected, and has all that it had in its epoch": every(
             broker,
+            log,
             where=[is_leading],
             holds=all_of(
                 state.is_running(broker),
                 state.is_elected(own_epoch, broker),
                 state.has_begun(own_epoch),
-                state.leader_log(own_epoch) == own_log,
+                state.leader_had(own_epoch, log) == has(own_log, log),
                 has(own_log, state.epoch_start(broker)),
             ),
         ),
@@ -242,13 +275,16 @@ def about_proposals(state: State) -> dict[str, Term]:
 
 
 def about_the_commit_epoch(state: State) -> dict[str, Term]:
-    latest, is_committed = state.latest(), state.committed(RECORDS)
+    latest, is_committed = state.latest(), state.is_committed_in_commit_epoch()
     is_present, is_leader = state.latest_epoch() == COMMIT_EPOCH, leads(state, broker, COMMIT_EPOCH)
     # Its sender has lost the records since.
     void_claim = [state.claim(COMMIT_EPOCH, follower, broker_epoch, log), has(log, RECORDS), ~state.has_confirmed(follower)]
     is_counted = any_of(state.in_isr(state.view(broker), follower), state.admitted(state.partition_epoch_of(broker), follower))
     matters = any_of(all_of(state.is_heir(follower), is_counted), all_of(is_present, can_be_admitted(state, follower)))
     return {
+        "records are committed in the lowest epoch of their commits": implies(
+            all_of(state.committed(RECORDS), state.commit_epoch(RECORDS) == COMMIT_EPOCH), is_committed
+        ),
         "until the commit epoch ends, the heirs are the eligible replicas": every(
             broker, where=[state.latest_epoch() <= COMMIT_EPOCH], holds=state.is_heir(broker) == state.is_eligible(latest, broker)
         ),
@@ -305,7 +341,7 @@ def about_the_commit_epoch(state: State) -> dict[str, Term]:
             all_of(
                 state.has_begun(COMMIT_EPOCH),
                 state.written(RECORDS),
-                has(state.leader_log(COMMIT_EPOCH), RECORDS),
+                state.leader_had(COMMIT_EPOCH, RECORDS),
                 every(broker, where=[is_leader], holds=has(state.high_watermark(broker), RECORDS)),
             ),
         ),
@@ -335,7 +371,7 @@ def about_later_epochs(state: State) -> dict[str, Term]:
             holds=will_keep,
         ),
         "each later leader has had the records": every(
-            epoch, where=[COMMIT_EPOCH < epoch, state.has_begun(epoch)], holds=has(state.leader_log(epoch), RECORDS)
+            epoch, where=[COMMIT_EPOCH < epoch, state.has_begun(epoch)], holds=state.leader_had(epoch, RECORDS)
         ),
         "each later epoch starts behind the records": every(
             broker,
@@ -354,9 +390,7 @@ def about_later_epochs(state: State) -> dict[str, Term]:
 
 def commit_is_possible(state: State) -> Term:
     """RECORDS are committed in COMMIT_EPOCH, or still can be."""
-    leader_lacks_them = all_of(
-        state.has_begun(COMMIT_EPOCH), state.written(RECORDS), ~has(state.leader_log(COMMIT_EPOCH), RECORDS)
-    )
+    leader_lacks_them = all_of(state.has_begun(COMMIT_EPOCH), state.written(RECORDS), ~state.leader_had(COMMIT_EPOCH, RECORDS))
     heir_has_left = all_of(state.is_heir(follower), ~state.has_confirmed(follower), COMMIT_EPOCH < state.epoch_of(follower))
     return all_of(~leader_lacks_them, ~some(follower, holds=heir_has_left))
 

@@ -7,7 +7,7 @@ from .. import logs
 from ..logic import TRUE, every
 from ..prover import Prover
 from ..replication import PROTOCOL
-from ..replication.state import broker, epoch, log
+from ..replication.state import RECORDS, broker, epoch, log
 
 
 def not_shown(protocol):
@@ -36,6 +36,10 @@ class EmptyProofs(unittest.TestCase):
         }
         for name, condition in restrictions.items():
             assert not_shown(restricted(name, condition)) == ["the story can happen"], name
+
+    def test_no_step_may_assume_something_about_the_followed_record(self):
+        with self.assertRaisesRegex(ValueError, "a constant of the general theorem"):
+            Prover(restricted("a leader commits", lambda it: it.committed(RECORDS)))
 
     def test_an_invariant_must_be_able_to_fail(self):
         assert not_shown(replace(PROTOCOL, invariants=lambda _: {"all is well": TRUE})) == ["'all is well' can be false"]
