@@ -9,6 +9,7 @@ use crate::{
 };
 
 use super::progress::Progress;
+use super::proof::restart::{self, Stored};
 use super::role::{Follower, Leader, Role};
 use super::{DataLog, Effect, Effects, EndedTransaction, Event, Producers, Timer, View};
 
@@ -65,7 +66,12 @@ pub fn initial_high_watermark<R: Rules>(
     log_start: Offset,
     is_same_log: bool,
 ) -> Offset {
-    if is_same_log || rules.injects(Bug::TrustCheckpoint) { checkpoint } else { log_start }
+    let is_trusted = is_same_log || rules.injects(Bug::TrustCheckpoint);
+    let high_watermark = if is_trusted { checkpoint } else { log_start };
+    if rules.checks_steps() {
+        restart::trust_checkpoint(&Stored { checkpoint, log_start, is_same_log }, high_watermark);
+    }
+    high_watermark
 }
 
 /// The state on which waiting fetches of followers and consumers depend.
@@ -89,7 +95,7 @@ impl<R: Rules> Replica<R> {
         };
         let view =
             View { partition, min_isr: 1, brokers: InlineVec::new(), flush_before_ack: false };
-        Replica {
+        let replica = Replica {
             rules,
             id,
             me,
@@ -101,7 +107,11 @@ impl<R: Rules> Replica<R> {
             followers: InlineVec::new(),
             health: Health::default(),
             is_mirror: false,
+        };
+        if rules.checks_steps() {
+            restart::create_replica(high_watermark, replica.high_watermark, &replica.role);
         }
+        replica
     }
 
     /// T27: the log has the markers of these transactions above the high watermark.

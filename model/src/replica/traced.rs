@@ -23,7 +23,7 @@ pub struct Start {
     pub ending: Vec<EndedTransaction>,
 }
 
-impl<R: Rules, L: DataLog> Machine<L> for Replica<R> {
+impl<R: Rules, L: DataLog + RecordedLog> Machine<L> for Replica<R> {
     type Event = Event<L::Batch>;
     type Effect = Effect;
 

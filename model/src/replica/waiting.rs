@@ -12,6 +12,12 @@ pub(super) struct Written {
     pub end: Offset,
 }
 
+/// A request, and the offset for which it waits.
+pub(super) struct OpenRequest {
+    pub id: RequestId,
+    pub end: Offset,
+}
+
 /// Requests in the order of the offsets for which they wait. The shell limits how many there are,
 /// because each is an open request of a client.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -59,9 +65,8 @@ impl Waiting {
         self.0.iter().map(|waiter| waiter.end)
     }
 
-    /// Each request, with the offset for which it waits.
-    pub(super) fn requests(&self) -> Vec<(RequestId, Offset)> {
-        self.0.iter().map(|waiter| (waiter.request, waiter.end)).collect()
+    pub(super) fn requests(&self) -> Vec<OpenRequest> {
+        self.0.iter().map(|waiter| OpenRequest { id: waiter.request, end: waiter.end }).collect()
     }
 
     pub(super) fn len(&self) -> usize {

@@ -145,6 +145,24 @@ impl<L: RecordedLog> Log for RecordingLog<'_, L> {
     }
 }
 
+impl<L: RecordedLog> RecordedLog for RecordingLog<'_, L> {
+    fn extents(batch: &L::Batch) -> BatchSummary {
+        L::extents(batch)
+    }
+
+    fn chunk(bytes: &L::Batch) -> BatchSummary {
+        L::chunk(bytes)
+    }
+
+    fn epochs(&self) -> EpochCache {
+        self.log.epochs()
+    }
+
+    fn latest_snapshot(&self) -> Option<SnapshotId> {
+        self.log.latest_snapshot()
+    }
+}
+
 impl<L: RecordedLog + DataLog> DataLog for RecordingLog<'_, L> {
     fn append_as_leader(&mut self, epoch: LeaderEpoch, batch: L::Batch) {
         DataLog::append_as_leader(self.log, epoch, batch);

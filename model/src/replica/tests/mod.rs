@@ -6,6 +6,7 @@ mod first_batches;
 mod follower;
 mod isr;
 mod leader;
+mod proof;
 mod query;
 mod recovery;
 mod roles;

@@ -1,9 +1,11 @@
 //! A partition's log with whole batch headers, and with its index of aborted transactions.
 
-use kraft_model::log::{Extent, Log};
+use kraft_model::epochs::EpochCache;
+use kraft_model::log::{Extent, Log, SnapshotId};
 use kraft_model::replica::{
     BatchHeader, BatchKind, DataLog, EndedTransaction, Marker, ProducerBatch, Producers,
 };
+use kraft_model::trace::{BatchSummary, RecordedLog};
 use kraft_model::transaction::Producer;
 use kraft_model::{EpochEnd, LeaderEpoch, Offset};
 
@@ -152,6 +154,29 @@ impl Log for BatchLog {
 
     fn restart_at(&mut self, _: Offset) {
         unreachable!("no leader deletes records")
+    }
+}
+
+impl RecordedLog for BatchLog {
+    fn extents(batches: &Batches) -> BatchSummary {
+        let extent = (batches.base(), batches.end(), batches.last_epoch());
+        BatchSummary::of_batches(extent, BatchLog::headers(batches).map(|header| (header, 0)))
+    }
+
+    fn chunk(bytes: &Batches) -> BatchSummary {
+        BatchLog::extents(bytes)
+    }
+
+    fn epochs(&self) -> EpochCache {
+        let mut epochs = EpochCache::default();
+        for header in self.all() {
+            epochs.note(header.epoch.0, header.base);
+        }
+        epochs
+    }
+
+    fn latest_snapshot(&self) -> Option<SnapshotId> {
+        None
     }
 }
 
