@@ -59,7 +59,7 @@ def measure_cluster(runs: int) -> None:
 def rows() -> list[str]:
     found = re.findall(r"^\| replication factor (\d+), `(min.insync.replicas=\d+)`(.*?) \|", MANUAL.read_text(), re.MULTILINE)
     assert found, f"{MANUAL} has no table of settings"
-    return [f"--replication-factor {replicas} --set {minimum} --set log.flush=page-cache {OPTIONS[rest]}".strip()
+    return [f"--replication-factor {replicas} --set {minimum} {OPTIONS[rest]}".strip()
             for replicas, minimum, rest in found]
 
 

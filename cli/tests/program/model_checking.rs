@@ -88,6 +88,14 @@ fn six_replicas_get_their_answer_from_the_theorem() {
 }
 
 #[test]
+fn only_the_theorem_lets_the_count_of_lost_disks_begin_again() {
+    let four = "durability --replication-factor 4 --set min.insync.replicas=2";
+    let again = "1 broker may lose a disk at a time. The count begins again when the ISR is full";
+    prints(0, four, &[again]);
+    assert!(!prints(0, &format!("{four} --rules kafka"), &[]).contains("begins again"));
+}
+
+#[test]
 fn power_failures_and_lost_disks_are_counted_apart() {
     let tolerance = |options: &str| {
         let line = format!("durability --replication-factor 4 --output json --set {options}");

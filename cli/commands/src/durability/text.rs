@@ -146,7 +146,11 @@ pub(super) fn facts(findings: &Findings, finding: &Finding) -> Vec<Fact> {
                 }
             },
         );
-        add("disks", format!("{} may lose a disk", brokers(lost_disks)));
+        let mut disks = format!("{} may lose a disk", brokers(lost_disks));
+        if is_proved(settings) && lost_disks > 0 {
+            disks += " at a time. The count begins again when the ISR is full";
+        }
+        add("disks", disks);
     }
     if let Some(checked) = coverage(settings, &finding.answer) {
         add("checked", checked);

@@ -1,7 +1,8 @@
 //! What a loss takes at least, for any number of replicas and of harmless faults.
 //!
-//! For kraft's rules this is the theorem of `model/proofs/replication`: with `acks=all` and without unclean elections, each
-//! eligible replica has each acknowledged record, and one remains while fewer than `min.insync.replicas` brokers lose data.
+//! For kraft's rules this is the theorem of `model/proofs/replication`. With `acks=all` and without unclean elections, each
+//! eligible replica has each acknowledged record, however many brokers lose data. One remains eligible while fewer than
+//! `min.insync.replicas` brokers lose data, and that count begins again after each repair ([`counts_losses_anew`]).
 //! With `log.flush=before-ack`, a power failure is no such loss. The walks check that the machines take only the proof's steps.
 //!
 //! The other settings are outside of the theorem, so nothing is proved for them:
@@ -14,9 +15,11 @@
 //!
 //! In each case the machines must play a story that takes no more, and the search and the walks must find nothing that takes less.
 
+use kraft_model::inline::Nodes;
 use kraft_model::replica::Acks;
 
 use super::settings::{RuleSet, Settings};
+use super::state::State;
 
 /// The least that a loss takes. One story need not reach all of these at once.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -49,6 +52,20 @@ impl Tolerance {
 /// Whether the theorem is about these settings.
 pub fn is_proved(settings: &Settings) -> bool {
     settings.rules == RuleSet::Kraft && settings.acks == Acks::All && !settings.unclean
+}
+
+/// The proof's step "the count of losses begins again". The brokers in `have_lost_data` have registered since, and
+/// `min.insync.replicas` replicas are eligible. So one of these is left, whichever brokers lose data next.
+pub(super) fn counts_losses_anew(
+    settings: &Settings,
+    state: &State,
+    have_lost_data: Nodes,
+) -> bool {
+    let partition = &state.controller.partition;
+    let are_registered = have_lost_data
+        .iter()
+        .all(|&broker| state.hosts[settings.index_of(broker)].trouble.is_none());
+    are_registered && partition.isr.len() + partition.elr.len() >= settings.copies()
 }
 
 impl Minimum {

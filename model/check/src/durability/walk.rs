@@ -11,6 +11,7 @@ use super::model::{Action, DurabilityModel, Pace, Scope};
 use super::settings::Settings;
 use super::state::State;
 use super::story::{Step, Story};
+use super::theorem::{counts_losses_anew, is_proved};
 use crate::shared::Digest;
 
 const SCOPE: Scope = Scope { records: 4, restarts: u8::MAX, has_rack_faults: true };
@@ -24,6 +25,8 @@ pub struct Walked {
     pub walks: usize,
     /// The harmless faults of all walks together.
     pub harmless_faults: usize,
+    /// The most brokers that rare faults have hit in one walk.
+    pub most_victims: usize,
     /// The walks end with the first loss.
     pub loss: Option<Story>,
     /// What the check of steps has found in them.
@@ -31,6 +34,7 @@ pub struct Walked {
 }
 
 /// Takes a walk for each seed. In each, the faults from `rare` on hit only so many `brokers`, but as often as chance has it.
+/// Where the theorem lets the count of losses begin again, chance chooses these brokers anew.
 pub fn walk(settings: &Settings, rare: FaultKind, brokers: u8, seeds: Range<u64>) -> Walked {
     let (model, mut walked) = (DurabilityModel::new(settings, SCOPE), Walked::default());
     for seed in seeds {
@@ -38,6 +42,7 @@ pub fn walk(settings: &Settings, rare: FaultKind, brokers: u8, seeds: Range<u64>
         let (steps, has_lost) = walker.run();
         let is_harmless = |step: &&Step| step.action.fault().is_some_and(|kind| !kind.loses_data());
         walked.walks += 1;
+        walked.most_victims = walked.most_victims.max(walker.all_hit.len());
         walked.findings = model.findings();
         walked.harmless_faults += steps.iter().filter(is_harmless).count();
         if has_lost {
@@ -54,6 +59,10 @@ struct Walker<'a> {
     rare: FaultKind,
     /// The brokers that rare faults may hit.
     victims: Nodes,
+    /// Those that they have hit since the victims were chosen.
+    recently_hit: Nodes,
+    /// Those that they have ever hit.
+    all_hit: Nodes,
     /// Of four steps, so many race.
     races: u64,
     /// How strongly brokers tend to return. Some losses need a cluster that heals, and others one that does not.
@@ -69,14 +78,48 @@ impl<'a> Walker<'a> {
     ) -> Walker<'a> {
         let mut random = Digest::default();
         random.write_u64(seed);
-        let brokers = model.settings.brokers();
-        let mut walker = Walker { model, random, rare, victims: brokers, races: 0, healing: 0 };
-        while walker.victims.len() > victims {
-            let spared = walker.below(walker.victims.len() as u64);
-            walker.victims.remove(spared as usize);
-        }
-        (walker.races, walker.healing) = (walker.below(4), 2 << walker.below(3));
+        let mut walker = Walker {
+            model,
+            random,
+            rare,
+            victims: Nodes::new(),
+            recently_hit: Nodes::new(),
+            all_hit: Nodes::new(),
+            races: 0,
+            healing: 0,
+        };
+        walker.choose_victims(victims);
+        walker.races = walker.below(4);
+        walker.healing = 2 << walker.below(3);
         walker
+    }
+
+    fn choose_victims(&mut self, count: usize) {
+        self.recently_hit = Nodes::new();
+        self.victims = self.model.settings.brokers();
+        while self.victims.len() > count {
+            let spared = self.below(self.victims.len() as u64);
+            self.victims.remove(spared as usize);
+        }
+    }
+
+    /// `action` has led to `state`.
+    fn count_losses(&mut self, action: Action, state: &State) {
+        if let Action::Fault(kind, hit) = action
+            && kind >= self.rare
+        {
+            for &broker in hit.iter() {
+                self.recently_hit.insert(broker);
+                self.all_hit.insert(broker);
+            }
+        }
+        let settings = self.model.settings;
+        if is_proved(settings)
+            && !self.recently_hit.is_empty()
+            && counts_losses_anew(settings, state, self.recently_hit)
+        {
+            self.choose_victims(self.victims.len());
+        }
     }
 
     /// The steps of the walk, and whether they have lost a record.
@@ -89,6 +132,7 @@ impl<'a> Walker<'a> {
             let step = self.choose(&state);
             if let Some(after) = self.model.after(&state, step.action, step.pace) {
                 state = after;
+                self.count_losses(step.action, &state);
                 steps.push(step);
             }
         }

@@ -110,8 +110,10 @@ fn assert_walks_find_the_loss(settings: &Settings) {
     assert!(walked.loss.is_some(), "{settings:?}");
 }
 
+/// Each column has its system's default: kraft flushes, and Kafka does only if the row says so.
 fn row(settings: &Settings, rest: &str) -> String {
-    let cells = under_all_rules(settings).map(|settings| {
+    let cells = under_all_rules(settings).map(|mut settings| {
+        settings.flush |= settings.rules == RuleSet::Kraft;
         assert!(stories_take_the_minimum(&settings), "{settings:?}");
         let story = stories(&settings).data_loss.story.expect("enough faults lose any record");
         assert!(!story.has_race, "{settings:?}");
@@ -143,6 +145,15 @@ fn random_walks_find_no_loss_that_a_row_of_the_manual_rules_out() {
     for (settings, _) in rows() {
         under_all_rules(&settings).iter().for_each(|settings| assert_walks_agree(settings, 200));
     }
+}
+
+#[test]
+fn all_brokers_may_lose_their_disks_if_each_is_repaired_before_the_next() {
+    let settings = Settings { flush: true, ..topic(3, 2) };
+    let walked = walk(&settings, FaultKind::LostDisk, 1, 0..500);
+    assert_eq!(walked.most_victims, 3);
+    assert!(walked.loss.is_none(), "{:#?}", walked.loss);
+    assert_eq!(walked.findings, Findings::default());
 }
 
 #[test]
