@@ -255,6 +255,8 @@ bugs! {
     ForgetRegistration = "forget-registration",
     /// I1: truncating the log also truncates the producer state.
     KeepProducerState = "keep-producer-state",
+    /// I1: a follower whose log begins again gets the producers of the deleted records from its leader.
+    RestartWithoutProducers = "restart-without-producers",
     /// I2: a duplicate is acknowledged only when the original is committed.
     DuplicateAboveHighWatermark = "duplicate-above-high-watermark",
     /// I2: a transactional batch is a duplicate only of a batch in its open transaction.

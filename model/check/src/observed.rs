@@ -38,6 +38,12 @@ impl Observed {
         }
     }
 
+    pub(crate) fn forget_acknowledged_below(&mut self, start: Offset) {
+        for acknowledged in &mut self.acknowledged {
+            acknowledged.take_if(|offset| Offset(i64::from(*offset)) < start);
+        }
+    }
+
     pub fn shown(&self) -> impl Iterator<Item = (Offset, SmallRecord)> + '_ {
         (0..).map(Offset).zip(self.shown.iter().copied())
     }
@@ -63,6 +69,11 @@ impl Observed {
         brokers.iter().all(|broker| invariant::serves_the_same_records(&**broker, self.shown()))
     }
 
+    /// This includes records that were deleted since.
+    pub(crate) fn has_shown_each_record_once(&self) -> bool {
+        are_once_and_in_order(&self.shown)
+    }
+
     /// Whether a leader after the first one has appended an acknowledged record.
     pub(crate) fn has_record_of_later_leader(&self) -> bool {
         let offsets = self.acknowledged.iter().flatten();
@@ -76,7 +87,11 @@ pub(crate) fn logs_agree<B: ReplicaLog>([a, b, c]: &[Shared<B>; 3]) -> bool {
 }
 
 pub(crate) fn has_each_record_once(log: &SmallLog) -> bool {
-    let records = log.records().iter().filter(|record| !record.is_marker());
+    are_once_and_in_order(log.records())
+}
+
+fn are_once_and_in_order(records: &[SmallRecord]) -> bool {
+    let records = records.iter().filter(|record| !record.is_marker());
     let sequences = records.filter_map(|record| record.produced);
     invariant::once_and_in_order(sequences.map(|(_, sequence)| i32::from(sequence)))
 }

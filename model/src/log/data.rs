@@ -17,6 +17,12 @@ pub trait DataLog: Log<Batch: Extent> {
     /// The producer state after all records below `to` (I1).
     fn producers_at(&self, to: Offset) -> Producers;
 
+    /// I1: as [`Log::restart_at`]. `producers` are the state below `start`, with which [`DataLog::producers_at`] then begins,
+    /// also in the next process. A log that lives only in memory need not keep them.
+    fn restart_with(&mut self, start: Offset, _producers: &Producers) {
+        self.restart_at(start);
+    }
+
     /// T28: notes an aborted transaction whose marker was appended just now, for consumers that read
     /// only committed records. Before the next such transaction, all records below `stable` are decided.
     fn note_aborted(&mut self, _aborted: &EndedTransaction, _stable: Offset) {}

@@ -92,6 +92,17 @@ impl ProducerEntry {
         self.batches.iter().find(same).copied().filter(|_| self.epoch == batch.epoch)
     }
 
+    /// `None` if it has no batch or marker below `start`, as far as this entry shows.
+    fn below(&self, start: Offset) -> Option<ProducerEntry> {
+        let mut entry = ProducerEntry { idle_since: None, ..*self };
+        if entry.end > start {
+            entry.batches.retain(|batch| batch.end <= start);
+            entry.end = entry.batches.last()?.end;
+            entry.transaction = entry.transaction.filter(|first| *first < entry.end);
+        }
+        Some(entry)
+    }
+
     fn push(&mut self, batch: ProducedBatch) {
         if self.batches.len() == PRODUCER_BATCHES {
             self.batches.remove(0);
@@ -115,6 +126,13 @@ impl Producers {
     /// The state for a snapshot file, ordered by id.
     pub fn entries(&self) -> impl Iterator<Item = &ProducerEntry> {
         self.by_id.values()
+    }
+
+    /// I1: what is known of the batches and markers that end at or below `start`. A replica that takes this, and then the
+    /// records from `start` on, recognises each batch that this state does.
+    #[must_use]
+    pub fn below(&self, start: Offset) -> Producers {
+        Producers::from_entries(self.entries().filter_map(|entry| entry.below(start)))
     }
 
     pub fn get(&self, id: ProducerId) -> Option<&ProducerEntry> {
@@ -274,6 +292,34 @@ pub(crate) mod tests {
         assert!(!known.is_empty(), "it is not idle, however old its records are");
         known.expire(1_020, 10);
         assert!(known.is_empty());
+    }
+
+    #[test]
+    fn the_state_below_any_offset_and_the_later_batches_give_the_whole_state() {
+        let plain = |sequence| batch(0, sequence, sequence);
+        let transactional = |epoch, sequence| ProducerBatch {
+            kind: BatchKind::Transactional,
+            ..batch(epoch, sequence, sequence)
+        };
+        let commit = BatchKind::Marker(Marker { commits: true, coordinator_epoch: 3 });
+        let marker = ProducerBatch { kind: commit, ..batch(1, -1, -1) };
+        let logs = [
+            (0..8).map(plain).collect(),
+            vec![transactional(0, 0), transactional(0, 1)],
+            vec![transactional(0, 0), marker],
+            vec![plain(0), transactional(0, 1), transactional(0, 2)],
+        ];
+        for log in logs {
+            let whole = after(&log);
+            for start in 0..=log.len() {
+                let mut copy = whole.below(Offset(start as i64));
+                assert!(!copy.reach_beyond(Offset(start as i64)));
+                for (base, &later) in (0..).zip(&log).skip(start) {
+                    copy.replay(&at(base, later));
+                }
+                assert_eq!(copy, whole, "from {start} on");
+            }
+        }
     }
 
     #[test]

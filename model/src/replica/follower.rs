@@ -60,7 +60,10 @@ impl<R: Rules> Replica<R> {
             }
             FetchOutcome::Diverging(leader_end) => self.on_diverging(log, leader_end, fx),
             FetchOutcome::OutOfRange { log_start, end } => {
-                self.on_out_of_range(log, log_start, end, fx);
+                self.on_out_of_range(log, log_start, end, &Producers::default(), fx);
+            }
+            FetchOutcome::OutOfRangeWithProducers { log_start, end, producers } => {
+                self.on_out_of_range(log, log_start, end, &producers, fx);
             }
             FetchOutcome::Refused(_) => self.pause(fx),
             FetchOutcome::Shorter(other) => self.on_shorter(log, leader, other, fx),
@@ -85,8 +88,14 @@ impl<R: Rules> Replica<R> {
                     // later.
                     return self.pause(fx);
                 }
+                // An empty log has its producers from a leader. One with records may have skipped markers.
+                let producers = if own_start == log.end() {
+                    self.producers.clone()
+                } else {
+                    Producers::default()
+                };
                 // The log's visible start stays where it was, or moves to the leader's.
-                self.restart_log(log, records.base());
+                self.restart_log(log, records.base(), &producers);
             }
             let headers = L::headers(&records);
             let ended: Vec<_> =
@@ -138,11 +147,11 @@ impl<R: Rules> Replica<R> {
         fx.push(Effect::Truncated(log.end()));
     }
 
-    /// I1: the producer state goes with the records. Some of them may never have been committed, and the markers of
+    /// I1: `producers` replace this replica's own. Some of its records may never have been committed, and the markers of
     /// open transactions may be among the records that this log skips.
-    fn restart_log<L: DataLog>(&mut self, log: &mut L, start: Offset) {
-        log.restart_at(start);
-        self.producers = Producers::default();
+    fn restart_log<L: DataLog>(&mut self, log: &mut L, start: Offset, producers: &Producers) {
+        self.producers = producers.below(start);
+        log.restart_with(start, &self.producers);
         self.ending.clear();
     }
 
@@ -162,6 +171,7 @@ impl<R: Rules> Replica<R> {
         log: &mut L,
         leader_start: Offset,
         leader_end: Offset,
+        producers: &Producers,
         fx: &mut Effects,
     ) {
         let end = log.end();
@@ -171,7 +181,7 @@ impl<R: Rules> Replica<R> {
         if end > leader_end && leader_end >= log.start() {
             self.truncate(log, leader_end, fx);
         } else if (end <= leader_start && log.start() < leader_start) || end > leader_end {
-            self.restart_log(log, leader_start);
+            self.restart_log(log, leader_start, producers);
             self.high_watermark = leader_start;
             fx.push(Effect::Truncated(leader_start));
         } else {

@@ -158,7 +158,7 @@ impl<R: Rules> Replica<R> {
     pub(super) fn on_fetch<L: DataLog>(&mut self, log: &mut L, fetch: Fetch, fx: &mut Effects) {
         let outcome = match self.refuse_fetch(log, &fetch) {
             Some(refusal @ (FetchOutcome::Diverging(_) | FetchOutcome::OutOfRange { .. })) => {
-                self.offer_handover(log, &fetch).unwrap_or(refusal)
+                self.offer_handover(log, &fetch).unwrap_or_else(|| self.with_producers(refusal))
             }
             Some(refusal) => refusal,
             None => {
@@ -172,6 +172,16 @@ impl<R: Rules> Replica<R> {
         };
         let Fetch { follower, position, .. } = fetch;
         fx.push(Effect::FetchResponse { follower, position, outcome });
+    }
+
+    /// I1: a follower whose log begins again never gets the deleted batches, but their producers may still repeat them.
+    fn with_producers(&self, refusal: FetchOutcome<Offset>) -> FetchOutcome<Offset> {
+        let FetchOutcome::OutOfRange { log_start, end } = refusal else { return refusal };
+        let producers = self.producers.below(log_start);
+        if producers.is_empty() || self.rules.injects(Bug::RestartWithoutProducers) {
+            return refusal;
+        }
+        FetchOutcome::OutOfRangeWithProducers { log_start, end, producers: Box::new(producers) }
     }
 
     /// L4, F1: the response to a fetch that gets no records.

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::producer::Producers;
 use crate::{BrokerEpoch, EpochEnd, ErrorCode, LeaderEpoch, NodeId, Offset};
 
 /// A follower's position: the content of its fetch.
@@ -47,6 +48,8 @@ pub enum FetchOutcome<B> {
     Refused(ErrorCode),
     /// D3: the leader's log may lack committed records, and the follower's is longer.
     Shorter(ShorterLog),
+    /// I1: as [`FetchOutcome::OutOfRange`], from a leader that knows producers of deleted records.
+    OutOfRangeWithProducers { log_start: Offset, end: Offset, producers: Box<Producers> },
 }
 
 impl<B> FetchOutcome<B> {
@@ -64,6 +67,13 @@ impl<B> FetchOutcome<B> {
             }
             FetchOutcome::Refused(error) => FetchOutcome::Refused(*error),
             FetchOutcome::Shorter(leader) => FetchOutcome::Shorter(*leader),
+            FetchOutcome::OutOfRangeWithProducers { log_start, end, producers } => {
+                FetchOutcome::OutOfRangeWithProducers {
+                    log_start: *log_start,
+                    end: *end,
+                    producers: producers.clone(),
+                }
+            }
         }
     }
 }

@@ -160,6 +160,10 @@ impl<L: RecordedLog + DataLog> DataLog for RecordingLog<'_, L> {
         producers
     }
 
+    fn restart_with(&mut self, start: Offset, producers: &Producers) {
+        self.log.restart_with(start, producers);
+    }
+
     fn note_aborted(&mut self, aborted: &EndedTransaction, stable: Offset) {
         self.log.note_aborted(aborted, stable);
     }

@@ -153,8 +153,42 @@ structs! {
     ReplicaFetch = [MAP | 7], Self {
         0: fetcher, 1: sequence, 2: broker_epoch, 3: max_wait_ms, 4: max_bytes, 5: partitions, 6: forgotten
     };
-    FetchedHeader = [MAP | 4], Self { 0: fetcher, 1: sequence, 2: unknown_session, 3: partitions };
     FetchOutcome<Option<u32>> = [MAP | 1, 0, MAP | 3], Self::Records { 0: records, 1: high_watermark, 2: log_start };
+}
+
+/// Without producers: only responses that have no direct form come with some.
+impl Direct for FetchedHeader {
+    fn put(&self, out: &mut Vec<u8>) -> Option<()> {
+        if !self.producers.is_empty() {
+            return None;
+        }
+        out.extend([MAP | 4, 0]);
+        self.fetcher.put(out)?;
+        out.push(1);
+        self.sequence.put(out)?;
+        out.push(2);
+        self.unknown_session.put(out)?;
+        out.push(3);
+        self.partitions.put(out)
+    }
+
+    fn take(input: &mut &[u8]) -> Option<FetchedHeader> {
+        skip(input, [MAP | 4, 0])?;
+        let fetcher = Direct::take(input)?;
+        skip(input, [1])?;
+        let sequence = Direct::take(input)?;
+        skip(input, [2])?;
+        let unknown_session = Direct::take(input)?;
+        skip(input, [3])?;
+        let partitions = Direct::take(input)?;
+        Some(FetchedHeader {
+            fetcher,
+            sequence,
+            unknown_session,
+            partitions,
+            producers: Vec::new(),
+        })
+    }
 }
 
 impl Direct for TopicId {
@@ -255,7 +289,13 @@ mod tests {
             let outcome =
                 |records| FetchOutcome::Records { records, high_watermark: offset, log_start };
             let partitions = [None, Some(5)].map(|it| (id, position, outcome(it))).into();
-            agrees(FetchedHeader { fetcher, sequence, unknown_session: number < 0, partitions });
+            agrees(FetchedHeader {
+                fetcher,
+                sequence,
+                unknown_session: number < 0,
+                partitions,
+                producers: Vec::new(),
+            });
         }
     }
 }

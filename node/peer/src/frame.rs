@@ -130,6 +130,8 @@ pub enum FrameError {
     Attachments { have: usize },
     #[error("{0:?} is not expected here")]
     Unexpected(FrameKind),
+    #[error("the producers in a response to a fetch cannot be read, or belong to no partition")]
+    Producers,
     #[error("attachment {index} does not hold whole record batches")]
     Batch {
         index: usize,

@@ -139,6 +139,20 @@ pub(super) struct FetchedHeader {
     pub sequence: u64,
     pub unknown_session: bool,
     pub partitions: Vec<(TopicPartition, FetchPosition, FetchOutcome<Option<Attached>>)>,
+    /// The producers of each [`FetchOutcome::OutOfRangeWithProducers`], which `partitions` has without them. Release 0.2.0
+    /// skips this field, but would refuse an unknown variant or attachment.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub producers: Vec<DeletedProducers>,
+}
+
+/// The producers of the records that a leader has deleted.
+#[derive(PartialEq, Debug, Serialize, Deserialize)]
+pub(super) struct DeletedProducers {
+    /// The place of the response in [`FetchedHeader::partitions`].
+    pub place: usize,
+    /// In the form of a producer snapshot.
+    #[serde(with = "serde_bytes")]
+    pub snapshot: Vec<u8>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]

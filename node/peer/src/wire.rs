@@ -10,14 +10,14 @@ use tokio_util::codec::{Decoder, Encoder};
 
 use super::frame::{FrameCodec, FrameError, FrameKind, Incoming, Outgoing};
 use super::message::{
-    Attached, BrokerAnswer, BrokerQuestion, CleanPoint, FetchedHeader, FetchedPartition, Message,
-    Repair, ReplicaFetch, ReplicaFetched, Supply,
+    Attached, BrokerAnswer, BrokerQuestion, CleanPoint, DeletedProducers, FetchedHeader,
+    FetchedPartition, Message, Repair, ReplicaFetch, ReplicaFetched, Supply,
 };
 use super::time::{TimeRequest, TimeResponse};
 use super::trust::Trust;
 use kraft_base::quorum_view::QuorumView;
 use kraft_records::{BatchError, RecordBatch, Records};
-use kraft_storage::VoterEndpoint;
+use kraft_storage::{VoterEndpoint, decode_producers, encode_producers};
 
 /// In a frame, [`RegistryQuestion::Revision`] is a forwarded request with this method, which the REST API lacks.
 const REVISION: &str = "REVISION";
@@ -343,7 +343,9 @@ fn with_records(
 fn fetched_header(fetched: ReplicaFetched, attachments: &mut Vec<Bytes>) -> FetchedHeader {
     use replica::FetchOutcome as O;
     let ReplicaFetched { fetcher, sequence, unknown_session, partitions } = fetched;
-    let header = |FetchedPartition { id, position, outcome }: FetchedPartition| {
+    let mut headers = Vec::with_capacity(partitions.len());
+    let mut deleted = Vec::new();
+    for FetchedPartition { id, position, outcome } in partitions {
         let outcome = match outcome {
             O::Records { records, high_watermark, log_start } => {
                 O::Records { records: put(records, attachments), high_watermark, log_start }
@@ -352,11 +354,15 @@ fn fetched_header(fetched: ReplicaFetched, attachments: &mut Vec<Bytes>) -> Fetc
             O::OutOfRange { log_start, end } => O::OutOfRange { log_start, end },
             O::Refused(error) => O::Refused(error),
             O::Shorter(leader) => O::Shorter(leader),
+            O::OutOfRangeWithProducers { log_start, end, producers } => {
+                let snapshot = encode_producers(&producers);
+                deleted.push(DeletedProducers { place: headers.len(), snapshot });
+                O::OutOfRange { log_start, end }
+            }
         };
-        (id, position, outcome)
-    };
-    let partitions = partitions.into_iter().map(header).collect();
-    FetchedHeader { fetcher, sequence, unknown_session, partitions }
+        headers.push((id, position, outcome));
+    }
+    FetchedHeader { fetcher, sequence, unknown_session, partitions: headers, producers: deleted }
 }
 
 fn fetched(
@@ -364,7 +370,7 @@ fn fetched(
     attachments: &mut Attachments,
 ) -> Result<ReplicaFetched, FrameError> {
     use replica::FetchOutcome as O;
-    let FetchedHeader { fetcher, sequence, unknown_session, partitions } = header;
+    let FetchedHeader { fetcher, sequence, unknown_session, partitions, producers } = header;
     let mut with_records = |(id, position, outcome)| {
         let outcome = match outcome {
             O::Records { records, high_watermark, log_start } => {
@@ -374,12 +380,25 @@ fn fetched(
             O::OutOfRange { log_start, end } => O::OutOfRange { log_start, end },
             O::Refused(error) => O::Refused(error),
             O::Shorter(leader) => O::Shorter(leader),
+            O::OutOfRangeWithProducers { .. } => return Err(FrameError::Producers),
         };
         Ok(FetchedPartition { id, position, outcome })
     };
-    let partitions =
+    let mut partitions: Vec<FetchedPartition> =
         partitions.into_iter().map(&mut with_records).collect::<Result<_, FrameError>>()?;
+    for deleted in &producers {
+        add_producers(&mut partitions, deleted).ok_or(FrameError::Producers)?;
+    }
     Ok(ReplicaFetched { fetcher, sequence, unknown_session, partitions })
+}
+
+/// `None` if they cannot be read, or their response is not one that has producers.
+fn add_producers(partitions: &mut [FetchedPartition], deleted: &DeletedProducers) -> Option<()> {
+    let outcome = &mut partitions.get_mut(deleted.place)?.outcome;
+    let replica::FetchOutcome::OutOfRange { log_start, end } = *outcome else { return None };
+    let producers = Box::new(decode_producers(&deleted.snapshot)?);
+    *outcome = replica::FetchOutcome::OutOfRangeWithProducers { log_start, end, producers };
+    Some(())
 }
 
 /// The attachments of a frame. Each is taken once and in order.
@@ -451,4 +470,88 @@ fn checked_batch(bytes: &[u8]) -> Result<RecordBatch, BatchError> {
         return Err(BatchError::Malformed("the base offset is impossible"));
     }
     Ok(batch)
+}
+
+#[cfg(test)]
+mod tests {
+    use kraft_model::LeaderEpoch;
+    use kraft_model::replica::{
+        BatchHeader, BatchKind, FetchOutcome, FetchPosition, ProducerBatch, Producers,
+    };
+    use kraft_model::{ProducerEpoch, ProducerId};
+
+    use super::super::cbor;
+    use super::*;
+
+    const LOG_START: Offset = Offset(1);
+    const END: Offset = Offset(3);
+
+    fn response_with_producers() -> ReplicaFetched {
+        let batch = ProducerBatch {
+            id: ProducerId(7),
+            epoch: ProducerEpoch(0),
+            first_sequence: 0,
+            last_sequence: 0,
+            timestamp: 9,
+            kind: BatchKind::Plain,
+        };
+        let epoch = LeaderEpoch(1);
+        let mut producers = Box::new(Producers::default());
+        producers.replay(&BatchHeader {
+            base: Offset::ZERO,
+            end: LOG_START,
+            epoch,
+            producer: Some(batch),
+        });
+        let position = FetchPosition {
+            leader_epoch: epoch,
+            offset: Offset::ZERO,
+            last_epoch: LeaderEpoch::UNKNOWN,
+            log_start: Offset::ZERO,
+        };
+        let outcomes = [
+            FetchOutcome::OutOfRange { log_start: LOG_START, end: END },
+            FetchOutcome::OutOfRangeWithProducers { log_start: LOG_START, end: END, producers },
+        ];
+        let id = TopicPartition::default();
+        let partitions = outcomes.map(|outcome| FetchedPartition { id, position, outcome }).into();
+        ReplicaFetched { fetcher: 1, sequence: 2, unknown_session: false, partitions }
+    }
+
+    #[test]
+    fn producers_arrive_with_their_response() {
+        let message = Message::ReplicaFetched(response_with_producers());
+        let bytes = encode_message(message.clone()).expect("it is small");
+        assert_eq!(decode_frame(&bytes).expect("it is valid"), message);
+    }
+
+    #[test]
+    fn a_release_that_knows_no_producers_reads_the_rest_of_the_response() {
+        #[derive(serde::Deserialize)]
+        struct ReleasedHeader {
+            _fetcher: u32,
+            _sequence: u64,
+            _unknown_session: bool,
+            partitions: Vec<(TopicPartition, FetchPosition, FetchOutcome<Option<Attached>>)>,
+        }
+        let mut attachments = Vec::new();
+        let header = fetched_header(response_with_producers(), &mut attachments);
+        let bytes = cbor::encode(&header).expect("it is small");
+        let released: ReleasedHeader = cbor::decode(&bytes).expect("it skips the last field");
+        let (_, _, outcome) = &released.partitions[1];
+        assert_eq!(*outcome, FetchOutcome::OutOfRange { log_start: LOG_START, end: END });
+        assert!(attachments.is_empty());
+    }
+
+    #[test]
+    fn producers_that_are_damaged_or_have_no_response_are_refused() {
+        let mistakes: [fn(&mut DeletedProducers); 2] =
+            [|deleted| deleted.place = 2, |deleted| deleted.snapshot.truncate(20)];
+        for mistake in mistakes {
+            let mut header = fetched_header(response_with_producers(), &mut Vec::new());
+            mistake(&mut header.producers[0]);
+            let read = fetched(header, &mut Attachments::new(Vec::new()));
+            assert!(matches!(read, Err(FrameError::Producers)));
+        }
+    }
 }

@@ -77,6 +77,7 @@ pub use kraft_records::{BatchError, RecordBatch, Records};
 pub use limits::SEGMENTS_AT_ONCE;
 pub use log::jobs::{DeleteJob, FlushJob, Flushed};
 pub use log::producers::aborted::AbortedTransaction;
+pub use log::producers::snapshots::{decode as decode_producers, encode as encode_producers};
 pub use log::timestamp::{TimestampHit, TimestampPlan};
 pub use log::{LogConfig, SegmentedLog};
 pub use manager::{

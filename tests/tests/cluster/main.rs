@@ -22,6 +22,7 @@ mod crash_test;
 mod crash_test_file;
 mod crash_test_services;
 mod damage;
+mod deleted_batches;
 mod diagnosis;
 mod differing_files;
 mod disks;

@@ -204,7 +204,8 @@ impl History {
                     }
                     FetchOutcome::Diverging(end) => self.add_offset(end.end),
                     FetchOutcome::Shorter(leader) => self.add_offset(leader.kept.end),
-                    FetchOutcome::OutOfRange { end, .. } => self.add_offset(*end),
+                    FetchOutcome::OutOfRange { end, .. }
+                    | FetchOutcome::OutOfRangeWithProducers { end, .. } => self.add_offset(*end),
                     FetchOutcome::Refused(_) => {}
                 }
             }
@@ -219,7 +220,8 @@ impl History {
                     }
                     FetchOutcome::Diverging(end) => self.add_offset(end.end),
                     FetchOutcome::Shorter(leader) => self.add_offset(leader.kept.end),
-                    FetchOutcome::OutOfRange { end, .. } => self.add_offset(*end),
+                    FetchOutcome::OutOfRange { end, .. }
+                    | FetchOutcome::OutOfRangeWithProducers { end, .. } => self.add_offset(*end),
                     FetchOutcome::Refused(_) => {}
                 },
                 Effect::ProduceResponse { result: Ok(appended), .. } => {

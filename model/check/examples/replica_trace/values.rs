@@ -70,7 +70,8 @@ impl History {
             FetchOutcome::Shorter(it) => {
                 Value::record([("kind", Value::Text("shorter")), ("kept", self.part(it.kept))])
             }
-            FetchOutcome::OutOfRange { end, .. } => {
+            FetchOutcome::OutOfRange { end, .. }
+            | FetchOutcome::OutOfRangeWithProducers { end, .. } => {
                 Value::record([("kind", Value::Text("out-of-range")), ("end", self.at(*end))])
             }
             _ => Value::kind("refused"),

@@ -323,6 +323,11 @@ impl ReplicaModel {
         history.high_watermark_fell |=
             !leaders_high_watermark_never_falls(before, leadership(broker));
         history.observed.note(&**broker, &effects);
+        if self.left.resends > 0 {
+            // A duplicate is acknowledged also if its original was deleted, on this broker or only on an earlier leader.
+            let starts = brokers.iter().map(|broker| broker.log.start());
+            history.observed.forget_acknowledged_below(starts.max().unwrap_or_default());
+        }
         self.run_effects(state, index, &effects);
         effects
     }
@@ -389,9 +394,10 @@ fn has_news(outcome: &FetchOutcome<SmallBatch>, follower: &Broker) -> bool {
                 || *high_watermark > follower.replica.high_watermark()
                 || *log_start > follower.log.start()
         }
-        FetchOutcome::Diverging(_) | FetchOutcome::OutOfRange { .. } | FetchOutcome::Shorter(_) => {
-            true
-        }
+        FetchOutcome::Diverging(_)
+        | FetchOutcome::OutOfRange { .. }
+        | FetchOutcome::OutOfRangeWithProducers { .. }
+        | FetchOutcome::Shorter(_) => true,
         FetchOutcome::Refused(_) => false,
     }
 }

@@ -51,7 +51,7 @@ use kraft_model::invariant::replica as invariant;
 use kraft_model::log::Log;
 use kraft_model::replica::DataLog;
 use kraft_model::replica::small_log::SmallLog;
-use kraft_model::{ErrorCode, LeaderEpoch};
+use kraft_model::{ErrorCode, LeaderEpoch, Offset};
 
 use controller::{BROKERS, node};
 use queries::{COMMITTED, CONTINUES, LATEST, Query};
@@ -99,7 +99,8 @@ fn properties(model: &ReplicaModel) -> Vec<Property<ReplicaModel>> {
         Property::always(HIGH_WATERMARK, |_, state: &State| !state.history.high_watermark_fell),
         Property::always(TIMELY, |_, state: &State| !state.history.appended_late),
         Property::always(ONCE, |_, state: &State| {
-            state.brokers.iter().all(|it| has_each_record_once(&it.log))
+            state.brokers.iter().all(|broker| has_each_record_once(&broker.log))
+                && state.history.observed.has_shown_each_record_once()
         }),
         Property::always(FOLLOW, |model: &ReplicaModel, state: &State| {
             model.left.resends == 0 || producers_follow_the_log(state)
@@ -164,8 +165,9 @@ fn electable(state: &State) -> impl Iterator<Item = &Broker> {
     brokers.map(|index| &*state.brokers[index]).filter(|broker| broker.is_up())
 }
 
+/// A small log keeps nothing of deleted records, so only whole logs can be compared.
 fn producers_follow_the_log(state: &State) -> bool {
-    let mut brokers = state.brokers.iter();
+    let mut brokers = state.brokers.iter().filter(|broker| broker.log.start() == Offset::ZERO);
     brokers.all(|it| invariant::producers_follow_the_log(it.replica.producers(), &it.log))
 }
 

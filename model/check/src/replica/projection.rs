@@ -270,7 +270,8 @@ fn outcome(outcome: &FetchOutcome<kraft_model::replica::small_log::SmallBatch>) 
         FetchOutcome::Shorter(leader) => {
             Value::record([("kind", "shorter".into()), ("kept", epoch_end(leader.kept))])
         }
-        FetchOutcome::OutOfRange { end, .. } => {
+        FetchOutcome::OutOfRange { end, .. }
+        | FetchOutcome::OutOfRangeWithProducers { end, .. } => {
             Value::record([("kind", "out-of-range".into()), ("end", end.0.into())])
         }
         FetchOutcome::Refused(_) => Value::kind("refused"),

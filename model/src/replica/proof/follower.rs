@@ -65,8 +65,14 @@ impl Step<'_> {
             FetchOutcome::Diverging(leader) => leader.end.min(shared.end),
             FetchOutcome::Shorter(leader) => leader.kept.end.min(shared.end),
             // The leader's log ends before this one begins.
-            FetchOutcome::OutOfRange { log_start, end } if end < before.start => log_start,
-            FetchOutcome::OutOfRange { end, .. } => end.min(before.end),
+            FetchOutcome::OutOfRange { log_start, end }
+            | FetchOutcome::OutOfRangeWithProducers { log_start, end, .. }
+                if end < before.start =>
+            {
+                log_start
+            }
+            FetchOutcome::OutOfRange { end, .. }
+            | FetchOutcome::OutOfRangeWithProducers { end, .. } => end.min(before.end),
         };
         require("a follower truncates only behind the divergence", after.end >= divergence);
         if after.end < before.high_watermark && !before.may_object {

@@ -69,7 +69,8 @@ impl Step<'_> {
                         && high_watermark <= after.high_watermark
                 }
                 FetchOutcome::Diverging(end) => end == shared,
-                FetchOutcome::OutOfRange { log_start, end } => {
+                FetchOutcome::OutOfRange { log_start, end }
+                | FetchOutcome::OutOfRangeWithProducers { log_start, end, .. } => {
                     (log_start, end) == (after.start, after.end)
                 }
                 FetchOutcome::Shorter(own) => {

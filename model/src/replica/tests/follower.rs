@@ -111,7 +111,7 @@ fn truncating_the_log_truncates_the_producer_state() {
 
 /// Otherwise it could later lead, and acknowledge the repetition of a batch that was never committed.
 #[test]
-fn a_restarted_log_has_no_producer_state() {
+fn a_restarted_log_loses_its_own_producer_state() {
     let mut follower = Bench::new(1);
     follower.log.append_as_leader(LeaderEpoch(0), SmallBatch::new(0, Some((7, 0))));
     let state = follower.log.producers_at(Offset(1));
@@ -121,6 +121,37 @@ fn a_restarted_log_has_no_producer_state() {
     follower
         .step(answered(asked, FetchOutcome::OutOfRange { log_start: Offset(1), end: Offset(2) }));
     assert_eq!(follower.replica.producers().entries().count(), 0);
+}
+
+/// The leader's start lies at the end of the first batch, or inside the second, with which the log then begins once more.
+#[test]
+fn a_restarted_log_recognises_a_batch_that_its_leader_has_deleted() {
+    let first_batch = || Event::Append {
+        request: 0,
+        batch: SmallBatch::new(0, Some((7, 0))),
+        acks: Acks::Leader,
+        origin: Origin::Client,
+    };
+    for start in [Offset(1), Offset(2)] {
+        let mut leader = Bench::new(0);
+        leader.sees(view(0, 1, 1, &[0, 2]));
+        leader.step(first_batch());
+        leader.append(1, Acks::Leader);
+        leader.append(2, Acks::Leader);
+        let records = leader.log.read(Offset(1));
+        leader.log.advance_start(start);
+        leader.step(Event::StartMoved(start));
+
+        let mut follower = Bench::new(1);
+        let asked = fetch_position(&follower.sees(view(0, 1, 1, &[0, 2]))).expect("it fetches");
+        let refusal = outcome(&leader.fetched_by(1, 0)).map(&mut |_| records);
+        let asked = fetch_position(&follower.step(answered(asked, refusal))).expect("it fetches");
+        let rest = FetchOutcome::Records { records, high_watermark: Offset(3), log_start: start };
+        follower.step(answered(asked, rest));
+        follower.sees(view(1, 2, 2, &[1, 2]));
+        assert_eq!(replies(&follower.step(first_batch())), [(0, Ok(0))]);
+        assert_eq!(follower.log.end(), Offset(3));
+    }
 }
 
 #[test]

@@ -7,6 +7,7 @@ mod tests;
 use std::collections::VecDeque;
 
 use kraft_model::broker::SessionKey;
+use kraft_model::limits::MAX_PRODUCERS;
 use kraft_model::replica::{Fetch, FetchOutcome, FetchPosition};
 use kraft_model::{BrokerEpoch, NodeId, Offset, TopicPartition};
 use rustc_hash::FxHashMap;
@@ -281,7 +282,7 @@ impl Sessions {
                         fetcher: key.fetcher,
                         sequence: session.sequence,
                         unknown_session: false,
-                        partitions: queued.by_ref().take(MESSAGE_PARTITIONS).collect(),
+                        partitions: take_one_message(&mut queued),
                     };
                     answers.push((key.peer, answer));
                 }
@@ -354,4 +355,21 @@ fn unwatch(
             watchers.remove(&id);
         }
     }
+}
+
+/// The next responses, as many as fit into one header. It has room for the producers of three partitions at their limit, and
+/// one partition has at most twice as many, if it has that many open transactions.
+fn take_one_message(queued: impl Iterator<Item = FetchedPartition>) -> Vec<FetchedPartition> {
+    let mut taken = Vec::new();
+    let mut producer_count = 0;
+    for partition in queued.take(MESSAGE_PARTITIONS) {
+        if let FetchOutcome::OutOfRangeWithProducers { producers, .. } = &partition.outcome {
+            producer_count += producers.len();
+        }
+        taken.push(partition);
+        if producer_count >= MAX_PRODUCERS {
+            break;
+        }
+    }
+    taken
 }

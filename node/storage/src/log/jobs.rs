@@ -210,6 +210,10 @@ impl SegmentedLog {
                 }
             })
             .collect();
+        if let Some(snapshot) = self.take_unsynced_snapshot() {
+            files.push(snapshot);
+            self.names_changed = true;
+        }
         let mut sealed_ends: Vec<Offset> = Vec::new();
         let ends = self.sealed.iter().skip(1).map(|s| s.base).chain([self.active.base]);
         let below = ends.clone().take_while(|segment_end| *segment_end <= end).count();
@@ -247,15 +251,17 @@ impl SegmentedLog {
         }
     }
 
-    /// A job that flushes nothing, and counts for no offset.
+    /// A job that flushes no records, and counts for no offset.
     pub(crate) fn empty_job(&mut self) -> FlushJob {
+        let snapshot = self.take_unsynced_snapshot();
+        let sync_dir = snapshot.is_some();
         FlushJob {
             end: Offset(-1),
             place: self.home.place.clone(),
             last_change: None,
-            files: Vec::new(),
+            files: snapshot.into_iter().collect(),
             sync_dir_first: false,
-            sync_dir: false,
+            sync_dir,
             texts: Vec::new(),
             producers: Vec::new(),
             limit: self.flush_limits.for_job(),

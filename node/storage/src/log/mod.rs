@@ -127,6 +127,8 @@ pub struct SegmentedLog {
     pub(super) garbage_count: u32,
     /// The name and the content of another file that the next flush syncs.
     pub(super) extra_sync: Option<(&'static str, String)>,
+    /// The offset of a producer snapshot that the next flush syncs, because its records are deleted.
+    pub(super) unsynced_snapshot: Option<Offset>,
     pub(super) flush_limits: FlushLimits,
     /// How far the log is compacted, and the cleaning that is under way.
     pub(super) clean_points: CleanPoints,
@@ -180,6 +182,7 @@ impl SegmentedLog {
             garbage: Vec::new(),
             garbage_count: 0,
             extra_sync: None,
+            unsynced_snapshot: None,
             flush_limits: FlushLimits::default(),
             clean_points: CleanPoints::default(),
             cleaning: None,

@@ -110,7 +110,7 @@ impl SegmentedLog {
         Ok(segment)
     }
 
-    /// Removes all records; the empty log continues at `start`.
+    /// Removes all records; the empty log continues at `start`. A producer snapshot at that offset stays.
     pub fn restart_at(&mut self, start: Offset) {
         if self.failure().is_some() {
             return;
@@ -137,7 +137,7 @@ impl SegmentedLog {
         self.fit_holes();
         self.flush_limits.lower(Offset::ZERO);
         self.journaled.iter_mut().for_each(|journaled| journaled.truncated(Offset::ZERO, start));
-        snapshots::remove_snapshots_above(&self.home.place, Offset(-1));
+        snapshots::remove_snapshots(&self.home.place, |at| at != start);
         (self.epochs_changed, self.names_changed) = (true, true);
     }
 

@@ -10,6 +10,7 @@ use kraft_records::Records;
 
 use super::PartitionLog;
 use crate::journal::Journaled;
+use crate::log::producers::resume_point::ResumePoints;
 use crate::state_files::truncation_notes::TruncationNote;
 
 impl Log for PartitionLog {
@@ -57,10 +58,7 @@ impl Log for PartitionLog {
     }
 
     fn restart_at(&mut self, start: Offset) {
-        self.log.note_truncation(TruncationNote { recovery_point: start, log_start: start });
-        self.log.restart_at(start);
-        self.unsynced_start = Some(start);
-        (self.expired, self.resume_points) = Default::default();
+        self.restart_with(start, &Producers::default());
     }
 }
 
@@ -95,6 +93,16 @@ impl DataLog for PartitionLog {
         self.log.producers_at(to)
     }
 
+    fn restart_with(&mut self, start: Offset, producers: &Producers) {
+        self.log.note_truncation(TruncationNote { recovery_point: start, log_start: start });
+        // First, because the leader sends them only to a log that has not restarted yet.
+        self.log.write_first_snapshot(start, producers);
+        self.log.restart_at(start);
+        self.unsynced_start = Some(start);
+        self.expired = None;
+        self.resume_points = ResumePoints::default();
+    }
+
     fn note_aborted(&mut self, aborted: &EndedTransaction, stable: Offset) {
         self.log.note_aborted(aborted, stable);
     }
@@ -103,6 +111,9 @@ impl DataLog for PartitionLog {
         if start >= self.log.end() && start > self.log.start() {
             // Otherwise the last segment of a follower would stay until the next records come.
             self.log.roll();
+        }
+        if start > self.log.start() {
+            self.log.keep_producers_below(self.log.segment_base(start), self.expired);
         }
         self.log.advance_start(start);
         self.unsynced_start.take_if(|restart| *restart < self.log.start());

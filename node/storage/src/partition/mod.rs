@@ -262,17 +262,21 @@ impl PartitionLog {
 
     /// Whether [`PartitionLog::sealed_flush_job`] has work.
     pub fn has_unflushed_segments(&self) -> bool {
-        self.log.has_unflushed_segments() || self.resume_points.is_wanted()
+        self.log.has_unflushed_segments() || self.has_snapshot_work()
     }
 
-    /// A job that flushes the oldest sealed segments that are not flushed yet, or else writes a resume point. Call this
+    fn has_snapshot_work(&self) -> bool {
+        self.resume_points.is_wanted() || self.log.unsynced_snapshot.is_some()
+    }
+
+    /// A job that flushes the oldest sealed segments that are not flushed yet, or else writes a resume point or syncs the first snapshot. Call this
     /// after appends even without `log.flush`: it limits how much the next start must scan after a crash.
     pub fn sealed_flush_job(&mut self) -> Option<FlushJob> {
         if self.log.has_unflushed_segments() {
             self.sync_metadata();
         }
         let job = self.log.sealed_flush_job();
-        let job = job.or_else(|| self.resume_points.is_wanted().then(|| self.log.empty_job()))?;
+        let job = job.or_else(|| self.has_snapshot_work().then(|| self.log.empty_job()))?;
         Some(self.complete(job))
     }
 

@@ -152,3 +152,40 @@ fn snapshots_leave_out_the_producers_that_have_expired() {
         assert_eq!(ids(Offset(2)), [1, 2], "a truncation would need the earlier batch of 2");
     }
 }
+
+#[test]
+fn the_producers_of_deleted_records_outlast_a_kill_and_a_truncation() {
+    let home = Home::new(small());
+    let mut log = home.create();
+    append(&mut log, 1, from_producer(2, 7, 0));
+    let known = log.producers_at(log.end());
+    log.advance_start(Offset(2));
+    let sync = log.sealed_flush_job().expect("the snapshot is not synced yet");
+    assert_eq!(sync.open_files(), 1);
+    assert!(!log.has_unflushed_segments());
+
+    let (mut log, _) = home.crash();
+    assert_eq!(log.producers_at(Offset(2)), known);
+    append(&mut log, 1, from_producer(1, 8, 0));
+    log.truncate(Offset(2));
+    assert_eq!(log.producers_at(Offset(2)), known);
+}
+
+#[test]
+fn a_restarted_log_has_only_the_producers_that_it_was_given() {
+    let leaders_home = Home::new(small());
+    let mut leaders = leaders_home.create();
+    append(&mut leaders, 1, from_producer(5, 7, 0));
+    let given = leaders.producers_at(Offset(5));
+
+    let home = Home::new(small());
+    let mut log = home.create();
+    append(&mut log, 1, from_producer(1, 8, 0));
+    log.restart_with(Offset(5), &given);
+    let (mut log, recovery) = home.crash();
+    assert_eq!((log.end(), recovery.damage), (Offset(5), None));
+    assert_eq!(log.producers_at(Offset(5)), given);
+
+    log.restart_at(Offset(5));
+    assert_eq!(log.producers_at(Offset(5)), Producers::default());
+}

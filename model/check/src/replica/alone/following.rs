@@ -85,7 +85,10 @@ impl Reaction<'_> {
                 self.append(records, high_watermark, log_start);
             }
             FetchOutcome::Diverging(common) => self.diverge(common),
-            FetchOutcome::OutOfRange { log_start, end } => self.leave_range(log_start, end),
+            FetchOutcome::OutOfRange { log_start, end }
+            | FetchOutcome::OutOfRangeWithProducers { log_start, end, .. } => {
+                self.leave_range(log_start, end)
+            }
             FetchOutcome::Refused(_) => self.pauses = true,
             FetchOutcome::Shorter(leader) => self.compare(leader),
         }

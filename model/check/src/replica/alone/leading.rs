@@ -100,8 +100,16 @@ fn mismatch(state: &State, fetch: &Fetch) -> Option<FetchOutcome<Offset>> {
         || state.known.is_in_isr(fetch.follower)
         || log.records().iter().any(|record| i32::from(record.epoch) == epoch);
     let is_within = (log.start()..=log.end()).contains(&offset);
-    let out_of_range = FetchOutcome::OutOfRange { log_start: log.start(), end: log.end() };
-    (!is_comparable || !is_within).then_some(out_of_range)
+    if is_comparable && is_within {
+        return None;
+    }
+    let log_start = log.start();
+    let end = log.end();
+    let producers = Box::new(state.replica.producers().below(log_start));
+    if producers.is_empty() {
+        return Some(FetchOutcome::OutOfRange { log_start, end });
+    }
+    Some(FetchOutcome::OutOfRangeWithProducers { log_start, end, producers })
 }
 
 /// L1 without D6.

@@ -1,6 +1,5 @@
 //! The actions that need a shell, and their effects on the state.
 
-use kraft_model::Offset;
 use kraft_model::log::Log;
 use kraft_model::metadata::IsrProposal;
 use kraft_model::replica::{Acks, DataLog, Event, Timer};
@@ -82,9 +81,7 @@ impl ReplicaModel {
     pub(crate) fn delete_records(&self, state: &mut State, leader: usize) {
         let Ok(start) = state.brokers[leader].replica.deletable(None) else { return };
         state.change_shells(|shells| shells.left.deletions -= 1);
-        for acknowledged in &mut state.history.observed.acknowledged {
-            acknowledged.take_if(|offset| Offset(i64::from(*offset)) < start);
-        }
+        state.history.observed.forget_acknowledged_below(start);
         state.brokers[leader].change(|broker| broker.log.advance_start(start));
         self.step(state, leader, Event::StartMoved(start));
     }

@@ -7,7 +7,7 @@ use kraft_model::replica::Acks;
 use super::ShellBudget;
 use crate::replica::config::small;
 use crate::replica::controller::BROKERS;
-use crate::replica::{Budget, ReplicaModel, State, Witness, diverges};
+use crate::replica::{Action, Budget, ReplicaModel, State, Witness, diverges};
 use crate::{Configuration, Tier, configuration};
 
 const NOTHING: ShellBudget = ShellBudget {
@@ -50,6 +50,16 @@ pub(crate) const DELETIONS: ReplicaModel = ReplicaModel {
     shells: Some(ShellBudget { deletions: 1, ..NOTHING }),
     witnesses: &[LEFT_BEHIND, TRUNCATES],
     ..small(3, 2, 1)
+};
+
+/// The producer repeats a record that was deleted, while a follower that has never had it may become the leader.
+pub(crate) const DELETED_RETRY: ReplicaModel = ReplicaModel {
+    name: "replica-deleted-retry",
+    left: Budget { resends: 1, ..small(2, 1, 2).left },
+    shells: Some(ShellBudget { deletions: 1, ..NOTHING }),
+    witnesses: &[LEFT_BEHIND],
+    prelude: &[Action::Fence { broker: 1 }],
+    ..small(2, 1, 2)
 };
 
 const AWAITS_FLUSH: Witness = ("a request with acks=1 waits for the flush", |_, state| {
@@ -100,5 +110,6 @@ pub(crate) fn configurations() -> Vec<Configuration> {
         configuration!(TIMEOUTS, Tier::Quick),
         configuration!(LAG, Tier::Quick),
         configuration!(DELETIONS, Tier::Quick),
+        configuration!(DELETED_RETRY, Tier::Quick),
     ]
 }

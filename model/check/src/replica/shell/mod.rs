@@ -79,6 +79,8 @@ impl ReplicaModel {
     fn is_true(&self, broker: &Broker, sent: Produce, result: Result<Appended, ErrorCode>) -> bool {
         let log = &broker.log;
         match result {
+            // The original of a duplicate may be deleted.
+            Ok(Appended { base, duplicate: true, .. }) if base < log.start() => true,
             Ok(Appended { base, .. }) => {
                 let promises_flush = self.flush && sent.acks != Acks::None;
                 log.at(base).is_some_and(|record| record.value == sent.value)

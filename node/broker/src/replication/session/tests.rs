@@ -141,3 +141,34 @@ fn a_partition_with_a_backlog_does_not_overtake_one_that_waits_for_room() {
         assert_eq!(sessions.room(FOLLOWER, id(partition)), 100);
     }
 }
+
+#[test]
+fn the_producers_of_crowded_partitions_go_in_messages_of_their_own() {
+    use kraft_model::replica::{BatchHeader, BatchKind, ProducerBatch, Producers};
+    use kraft_model::{ProducerEpoch, ProducerId};
+
+    let mut producers = Box::new(Producers::default());
+    for number in 0..MAX_PRODUCERS as i64 {
+        let producer = Some(ProducerBatch {
+            id: ProducerId(number),
+            epoch: ProducerEpoch(0),
+            first_sequence: 0,
+            last_sequence: 0,
+            timestamp: 0,
+            kind: BatchKind::Plain,
+        });
+        let base = Offset(number);
+        producers.replay(&BatchHeader { base, end: base.plus(1), epoch: LeaderEpoch(1), producer });
+    }
+    let end = Offset(MAX_PRODUCERS as i64);
+    let outcome = FetchOutcome::OutOfRangeWithProducers { log_start: end, end, producers };
+    let mut sessions = session();
+    for partition in [0, 1] {
+        sessions.respond(FOLLOWER, id(partition), at(0), outcome.clone());
+    }
+    let answers = sessions.take_answers();
+    assert_eq!(answers.len(), 2);
+    for (_, answer) in answers {
+        assert!(kraft_peer::encode_message(kraft_peer::Message::ReplicaFetched(answer)).is_ok());
+    }
+}

@@ -45,7 +45,11 @@ impl Expired {
         Expired { below: idle.map(|entry| entry.end).min().unwrap_or(end.plus(1)), as_of: end }
     }
 
-    fn remove_from(self, producers: &Producers) -> Producers {
+    /// The `producers` at the offset `at`, without the expired ones.
+    pub(crate) fn remove_from(self, producers: Producers, at: Offset) -> Producers {
+        if at < self.as_of {
+            return producers;
+        }
         let stays = |entry: &&ProducerEntry| entry.transaction.is_some() || entry.end >= self.below;
         Producers::from_entries(producers.entries().filter(stays).copied())
     }
@@ -80,8 +84,8 @@ pub(crate) fn write_snapshot(
         Err(error) if is_no_failure(&error) => return Ok(()),
         Err(error) => return Err(failed(error)),
     }
-    if let Some(expired) = expired.filter(|expired| expired.as_of <= at) {
-        producers = expired.remove_from(&producers);
+    if let Some(expired) = expired {
+        producers = expired.remove_from(producers, at);
     }
     match place.replace_file(&name, &encode(&producers)) {
         Err(_) if place.is_deleted() => return Ok(()),
@@ -165,7 +169,7 @@ pub(crate) fn has_snapshot(place: &LogPath, at: Offset) -> bool {
     latest == at
 }
 
-fn snapshot_name(at: Offset) -> String {
+pub(crate) fn snapshot_name(at: Offset) -> String {
     format!("{:020}.snapshot", at.0)
 }
 
@@ -180,7 +184,8 @@ pub(crate) fn snapshots(place: &LogPath) -> Vec<Offset> {
     paths.iter().filter_map(|path| snapshot_offset(path.file_name()?.to_str()?)).collect()
 }
 
-fn encode(producers: &Producers) -> Vec<u8> {
+/// The content of a snapshot. Leaders send their producers in this form too.
+pub fn encode(producers: &Producers) -> Vec<u8> {
     let mut bytes = Vec::new();
     bytes.put_u16(VERSION);
     bytes.put_u32(0); // the CRC is set below
@@ -212,7 +217,7 @@ fn encode(producers: &Producers) -> Vec<u8> {
 }
 
 /// The state in a snapshot; `None` if it is damaged or was not written by this version.
-fn decode(bytes: &[u8]) -> Option<Producers> {
+pub fn decode(bytes: &[u8]) -> Option<Producers> {
     let mut rest = bytes;
     if rest.try_get_u16().ok()? != VERSION || rest.try_get_u32().ok()? != crc32c::crc32c(rest) {
         return None;
