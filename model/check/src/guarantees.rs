@@ -33,7 +33,7 @@ pub const GUARANTEES: &[Guarantee] = &[
     Guarantee {
         statement: "The quorum has one leader in an epoch, and committed metadata is never lost.",
         basis: Basis::Proved,
-        assumptions: "a controller keeps what it has flushed, or notices the loss; no node lies",
+        assumptions: "a controller keeps what it has flushed, or notices the loss; no node lies; nobody restores or forces the quorum by hand",
         function: "advance_high_watermark",
         file: "raft/leader.rs",
         families: &["quorum"],
@@ -41,7 +41,7 @@ pub const GUARANTEES: &[Guarantee] = &[
     Guarantee {
         statement: "A record acknowledged with acks=all is on every replica that can be elected.",
         basis: Basis::Proved,
-        assumptions: "fewer than min.insync.replicas brokers lose data, and they notice it; no unclean election",
+        assumptions: "fewer than min.insync.replicas brokers lose data, and they notice it; no unclean election; retention, compaction or a user has not deleted the record",
         function: "next_high_watermark",
         file: "replica/leader.rs",
         families: &["replica", "cluster"],
@@ -57,7 +57,7 @@ pub const GUARANTEES: &[Guarantee] = &[
     Guarantee {
         statement: "A damaged or rolled-back log does not replace the intact ones.",
         basis: Basis::Bounded("3 brokers, 3 records, 1 damaged or lost log"),
-        assumptions: "a replica with the records returns before the leader commits others",
+        assumptions: "a replica with the records returns before the leader commits others, and before a reassignment removes it",
         function: "on_objection",
         file: "replica/recovery.rs",
         families: &["damage"],
@@ -65,7 +65,7 @@ pub const GUARANTEES: &[Guarantee] = &[
     Guarantee {
         statement: "An idempotent producer's records are stored once and in order.",
         basis: Basis::Bounded("3 brokers, 2 records, 3 leader epochs"),
-        assumptions: "the producer repeats a batch before producer.id.expiration.ms have passed",
+        assumptions: "the producer has at most 5 batches in flight, and its first one in a partition is not overtaken; it repeats a batch before producer.id.expiration.ms have passed and 9,800 other producers have written there; no power failure in the seconds after the batch is deleted",
         function: "check_sequence",
         file: "replica/producer_checks.rs",
         families: &["replica", "transactions"],
@@ -73,7 +73,7 @@ pub const GUARANTEES: &[Guarantee] = &[
     Guarantee {
         statement: "A transaction has one outcome, and read_committed consumers see only committed ones.",
         basis: Basis::Bounded("2 producers of one transactional id, 3 transactions, 2 failovers"),
-        assumptions: "in transaction version 1, no request arrives during the producer's next transaction",
+        assumptions: "in transaction version 1, no request arrives during the producer's next transaction; no user gives up a damaged marker; in a compacted topic, a consumer reaches the end within delete.retention.ms",
         function: "decide",
         file: "transaction/end.rs",
         families: &["transactions"],
@@ -81,7 +81,7 @@ pub const GUARANTEES: &[Guarantee] = &[
     Guarantee {
         statement: "A partition has one reader in a consumer group, and the group keeps its committed offsets.",
         basis: Basis::Bounded("3 members, 3 partitions, 1 failover"),
-        assumptions: "members follow the protocol; one that was removed no longer counts as a reader",
+        assumptions: "members follow the protocol; one that was removed no longer counts as a reader; offsets go with their topic or group, and when unused for offsets.retention.minutes",
         function: "reconcile",
         file: "group/consumer/reconcile.rs",
         families: &["group", "consumers", "migration"],
@@ -89,7 +89,7 @@ pub const GUARANTEES: &[Guarantee] = &[
     Guarantee {
         statement: "A share group gives a record to one member at a time, and skips none.",
         basis: Basis::Bounded("2 members, 5 offsets, 1 election"),
-        assumptions: "a record counts as finished at its delivery limit, or when retention deletes it",
+        assumptions: "a member has a record only until its lock expires; a record counts as finished at its delivery limit, or when retention, compaction or a user deletes it",
         function: "acquire",
         file: "share/acquire.rs",
         families: &["share"],
@@ -97,7 +97,7 @@ pub const GUARANTEES: &[Guarantee] = &[
     Guarantee {
         statement: "Compaction keeps the newest value of each key.",
         basis: Basis::Bounded("3 replicas, 7 batches, 1 lost log"),
-        assumptions: "a consumer reaches the end of the log within delete.retention.ms",
+        assumptions: "a consumer reaches the end of the log within delete.retention.ms; retention or a user has not deleted the value",
         function: "fate",
         file: "cleaner/passes.rs",
         families: &["cleaner"],
