@@ -172,25 +172,30 @@ def restart_damaged(it: Step, now: State) -> State:
 
 @step("a damaged log is whole again")
 def repair(it: Step, now: State) -> State:
-    """The node has fetched and flushed up to the former end of its log, or all that the leader has."""
+    """The awaited log is the leader's up to the former end of the damaged one, or all of it if it is shorter."""
     me, epoch = it.choose("node", Node), it.choose("epoch of the leader", Epoch)
-    is_back = all_of(last_epoch(log) <= epoch, implies(now.leader_had(epoch, log), has(now.flushed(me), log)))
+    awaited = it.choose("awaited log", Log)
+    is_awaited = all_of(last_epoch(log) <= epoch, implies(now.leader_had(epoch, log), has(awaited, log)))
     it.given("the node has followed the leader of that epoch", all_of(now.has_begun(epoch), epoch <= now.epoch(me)))
-    it.given("the lost records that this leader has are back", every(log, where=[now.has_lost(me, log)], holds=is_back))
+    it.given("the lost records that this leader has are awaited", every(log, where=[now.has_lost(me, log)], holds=is_awaited))
+    it.require("a damaged log is whole only when flushed to its former end or its leader's", has(now.flushed(me), awaited))
     return replace(now, is_damaged=now.is_damaged.set(me, to=FALSE), has_lost=now.has_lost.set(me, to=FALSE))
 
 
 def restarted(it: Step, now: State, me: Term, found: Term) -> State:
     high_watermark, continues = it.choose("high watermark", Log), it.choose("keeps its role", Bool)
+    epoch, keeps_vote = it.choose("epoch", Epoch), it.choose("keeps its vote", Bool)
+    snapshot = it.choose("snapshot", Log)
     it.given("a disk invents no records", all_of(now.is_written(found), last_epoch(found) <= now.epoch(me)))
-    it.given(
-        "a snapshot on disk is below the high watermark",
-        all_of(has(now.high_watermark(me), high_watermark), has(found, high_watermark)),
-    )
+    it.given("a snapshot on disk is below the high watermark", all_of(has(now.high_watermark(me), snapshot), has(found, snapshot)))
+    it.require("a restarted node is in its stored epoch", epoch == now.stored_epoch(me))
+    it.require("a restarted node has its stored vote", keeps_vote)
+    it.require("a restarted node takes only its snapshot as committed", has(snapshot, high_watermark))
     it.require("a restarted node is neither leader nor candidate", ~continues)
     return replace(
         now,
-        epoch=now.epoch.set(me, to=now.stored_epoch(me)),
+        epoch=now.epoch.set(me, to=epoch),
+        stored_vote=now.stored_vote.set(me, to=Function(lambda voted_for: all_of(keeps_vote, now.stored_vote(me, voted_for)))),
         is_leader=now.is_leader.set(me, to=all_of(continues, now.is_leader(me))),
         is_candidate=now.is_candidate.set(me, to=all_of(continues, now.is_candidate(me))),
         log=now.log.set(me, to=found),

@@ -9,12 +9,13 @@
 //!
 //! Read on: [`Event`] is everything that can happen to a node of the quorum, [`Effect`] everything
 //! that it can ask for, and [`Message`] what nodes send each other. [`Quorum`] is the machine, with
-//! one file for each role and idea: `election`, `leader`, `follower`, `snapshot`, `membership` (the
+//! one file for each role and idea: `election`, `leader`, `follower`, `snapshot`, `damage`, `membership` (the
 //! voters in force), `reconfigure` (changing them), `claims` (which messages a node believes), and
 //! `transition`, the only place where epoch, vote and role change. `proof` checks each step against the proof.
 
 mod claims;
 mod commit_point;
+mod damage;
 mod election;
 mod event;
 mod follower;

@@ -1,5 +1,6 @@
 //! The machine: its state, what it does after a restart, and which function handles which event.
 
+use super::proof::{Restart, State};
 use super::role::{Contact, FetchState, Follower, Leader, Role};
 use super::voters::{VoterSet, position, same_voter};
 use super::{Effect, Effects, ElectionDelay, Event, Gate, Message, RaftLog, StoredState, Timer};
@@ -112,6 +113,9 @@ impl<R: Rules> Quorum<R> {
             quorum.connected.insert(mine);
         }
         quorum.restart(stored, Epoch(log.last_epoch()));
+        if rules.checks_steps() {
+            Restart { stored, node: State::of(&quorum, log) }.check();
+        }
         quorum
     }
 

@@ -13,13 +13,18 @@ impl<R: Rules> Quorum<R> {
         event: Event<L::Batch>,
         fx: &mut Effects<L::Batch>,
     ) {
-        let checks = self.rules.checks_steps();
-        let known = checks.then(|| (State::of(self, log), Input::of(&event, log), fx.len()));
+        if !self.rules.checks_steps() {
+            return self.handle(&mut Io { log, fx, truncated_to: None }, event);
+        }
+        let before = State::of(self, log);
+        let input = Input::of(&event, log);
+        let first_effect = fx.len();
         let mut io = Io { log, fx, truncated_to: None };
         self.handle(&mut io, event);
-        if let Some((before, input, first)) = known.filter(|_| !io.log.has_failed()) {
-            let (after, truncated_to) = (State::of(self, io.log), io.truncated_to);
-            Step { before, input, after, effects: &fx[first..], truncated_to }.check();
+        if !io.log.has_failed() {
+            let after = State::of(self, io.log);
+            let truncated_to = io.truncated_to;
+            Step { before, input, after, effects: &fx[first_effect..], truncated_to }.check();
         }
     }
 }

@@ -48,6 +48,11 @@ impl DiskLog {
         }
     }
 
+    /// `None` if the log is whole.
+    pub(super) fn former_end(&self) -> Option<Offset> {
+        if self.is_damaged() { Some(Offset(i64::from(self.damaged_up_to))) } else { None }
+    }
+
     pub(super) fn is_flushed(&self) -> bool {
         self.flushed == self.written.end_small()
     }

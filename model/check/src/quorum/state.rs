@@ -2,8 +2,7 @@
 
 use crate::Mutated;
 use kraft_model::invariant::quorum as invariant;
-use kraft_model::log::Log;
-use kraft_model::raft::{Event, FetchOutcome, Message, PackedQuorum, Quorum, Timer};
+use kraft_model::raft::{PackedQuorum, Quorum, Timer};
 use kraft_model::{Epoch, NodeId};
 
 use super::QuorumModel;
@@ -231,17 +230,6 @@ impl<const N: usize> Node<N> {
             active: false,
             wiped,
         }
-    }
-
-    /// Q3: whether its leader answers that it has no more records than this node has flushed.
-    pub(super) fn has_caught_up(&self, event: &Event<Run>) -> bool {
-        let Event::Received { from, message: Message::FetchResponse(answer) } = event else {
-            return false;
-        };
-        (Some(*from), answer.epoch) == (self.packed.other_leader(), self.packed.epoch())
-            && (answer.offset, answer.last_epoch.0) == (self.log.end(), self.log.last_epoch())
-            && matches!(answer.outcome, FetchOutcome::Records { batch: None, .. })
-            && self.log.is_flushed()
     }
 
     /// The voters that this node uses.

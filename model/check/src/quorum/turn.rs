@@ -107,8 +107,12 @@ impl<'a, const N: usize> Turn<'a, N> {
         };
         let mut fx = std::mem::take(&mut self.fx);
         let node = &mut self.state.nodes[at];
-        if node.log.is_damaged() && node.has_caught_up(&event) {
+        if let Some(former_end) = node.log.former_end()
+            && let Event::Received { from, message: Message::FetchResponse(response) } = &event
+            && machine.has_caught_up(&node.log, *from, response)
+        {
             node.log.damaged_up_to = 0;
+            machine.check_repair(&node.log, former_end, Some(response));
         }
         machine.step(&mut node.log, event, &mut fx);
         node.packed = machine.packed();
@@ -153,7 +157,7 @@ impl<'a, const N: usize> Turn<'a, N> {
                 }
             }
             Effect::Flush if immediate && !node.flushing => {
-                node.log.flush();
+                self.flush_log(at);
                 self.next.push(Next::Flushed(at));
             }
             Effect::Flush => node.flushing = true,
@@ -233,11 +237,21 @@ impl<'a, const N: usize> Turn<'a, N> {
     }
 
     pub(super) fn flushed(&mut self, at: usize) {
-        let node = &mut self.state.nodes[at];
-        node.flushing = false;
-        node.log.flush();
-        let end = node.log.flushed();
+        self.state.nodes[at].flushing = false;
+        self.flush_log(at);
+        let end = self.state.nodes[at].log.flushed();
         self.run(at, Event::Flushed(end));
+    }
+
+    fn flush_log(&mut self, at: usize) {
+        let former_end = self.state.nodes[at].log.former_end();
+        self.state.nodes[at].log.flush();
+        let log = &self.state.nodes[at].log;
+        if let Some(former_end) = former_end
+            && !log.is_damaged()
+        {
+            self.state.machine(self.model, at).check_repair(log, former_end, None);
+        }
     }
 
     /// Sends the leader a voter change. A refused one does not count against the bounds.

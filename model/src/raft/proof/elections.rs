@@ -1,55 +1,68 @@
-//! The conditions of `model/proofs/quorum/election_steps.py`.
+//! The conditions for epochs and votes in `model/proofs/quorum/election_steps.py`.
 
 use super::state::{LogEnd, is_majority, names};
 use super::{Input, Step};
 use crate::proof::{assume, require};
-use crate::raft::{Effect, Gate, Message, StoredState};
-use crate::{Offset, ReplicaKey};
+use crate::raft::{Effect, Gate, Message, StoredState, Vote, VoteResponse};
+use crate::{Epoch, NodeId, Offset, ReplicaKey};
 
-impl<B> Step<'_, B> {
-    pub(super) fn restart(&self) {
-        if matches!(self.input, Input::Started) {
-            let after = &self.after;
-            require(
-                "a restarted node is neither leader nor candidate",
-                !after.is_leader() && !after.is_candidate(),
-            );
+/// Something that a node must have on disk before a message tells of it.
+#[derive(Clone, Copy)]
+enum Promise {
+    Epoch(Epoch),
+    Vote { epoch: Epoch, candidate: ReplicaKey },
+}
+
+impl Promise {
+    fn is_in(self, stored_epoch: Epoch, stored_vote: Option<ReplicaKey>) -> bool {
+        match self {
+            Promise::Epoch(epoch) => stored_epoch == epoch,
+            Promise::Vote { epoch, candidate } => {
+                stored_epoch == epoch && stored_vote == Some(candidate)
+            }
         }
     }
 
+    fn is_told_by<B>(self, message: &Message<B>) -> bool {
+        match self {
+            Promise::Epoch(epoch) => message.epoch() == epoch,
+            Promise::Vote { .. } => match message {
+                Message::Vote(request) => !request.pre_vote,
+                Message::VoteResponse(_) | Message::BeginQuorumEpoch(_) => true,
+                _ => false,
+            },
+        }
+    }
+}
+
+impl<B> Step<'_, B> {
     pub(super) fn enter_epoch(&self) {
         let Step { before, after, .. } = self;
         let forgets_vote = before.vote.is_some() && after.vote != before.vote;
+        let stays_as_it_is = after.epoch == before.epoch && !forgets_vote && !self.stands();
         require(
             "a node forgets its vote or stands only in a higher epoch",
-            after.epoch > before.epoch
-                || (after.epoch == before.epoch && !forgets_vote && !self.stands()),
+            after.epoch > before.epoch || stays_as_it_is,
         );
         require(
             "an epoch is stored before a message tells of it",
-            self.stores_before_telling(
-                after.epoch != before.epoch,
-                |stored| stored.epoch == after.epoch,
-                |message| message.epoch() == after.epoch,
-            ),
+            self.stores_before_telling(Promise::Epoch(after.epoch)),
         );
     }
 
-    /// Whether something is on disk before a message that `tells` of it leaves. If it is new, this step must store it.
-    fn stores_before_telling(
-        &self,
-        is_new: bool,
-        has_it: impl Fn(&StoredState) -> bool,
-        tells: impl Fn(&Message<B>) -> bool,
-    ) -> bool {
-        let mut is_stored = !is_new;
+    /// If the promise is new, this step must store it. Messages that tell of it must wait for the disk in any case.
+    fn stores_before_telling(&self, promise: Promise) -> bool {
+        let mut is_stored = promise.is_in(self.before.epoch, self.before.vote);
         for effect in self.effects {
             match effect {
-                Effect::Store(stored) => is_stored = has_it(stored),
-                Effect::Send { message, gate, .. }
-                    if tells(message) && (!is_stored || *gate != Gate::Stored) =>
-                {
-                    return false;
+                Effect::Store(StoredState { epoch, vote, .. }) => {
+                    is_stored = promise.is_in(*epoch, *vote);
+                }
+                Effect::Send { message, gate, .. } if promise.is_told_by(message) => {
+                    let waits_for_it = is_stored && *gate == Gate::Stored;
+                    if !waits_for_it {
+                        return false;
+                    }
                 }
                 _ => {}
             }
@@ -66,70 +79,82 @@ impl<B> Step<'_, B> {
 
     pub(super) fn stand(&self) {
         let Step { before, after, .. } = self;
-        for (_, message) in self.sent() {
-            let Message::Vote(vote) = message else { continue };
-            let named = LogEnd { last_epoch: vote.last_epoch, offset: vote.end };
-            let is_own = (vote.epoch, vote.candidate, named) == (after.epoch, after.me, before.end);
+        for message in self.sent() {
+            let Message::Vote(request) = message else { continue };
+            let is_own = request.epoch == after.epoch
+                && request.candidate == after.me
+                && LogEnd::of_candidate(request) == before.end;
             require(
                 "a candidate asks for votes with its own log",
-                vote.pre_vote || (self.stands() && is_own),
+                request.pre_vote || (self.stands() && is_own),
             );
         }
-        if self.stands() {
-            let mut counted = after.voters_in_force.iter().filter(|&&it| after.has_vote_of(it));
+        if !self.stands() {
+            return;
+        }
+        for &voter in &after.voters_in_force {
             require(
                 "a candidate begins with no vote but its own",
-                counted.all(|&voter| names(voter, after.me)),
+                !after.has_vote_of(voter) || names(voter, after.me),
             );
-            self.give_vote(after.me);
         }
+        self.give_vote(after.me);
     }
 
     pub(super) fn vote(&self) {
-        let Step { before, after, .. } = self;
-        for (to, message) in self.sent() {
-            let Message::VoteResponse(response) = message else { continue };
-            if !response.granted || response.pre_vote {
+        for effect in self.effects {
+            let Effect::Send { to, message: Message::VoteResponse(response), .. } = effect else {
+                continue;
+            };
+            if !is_real_vote(response) {
                 continue;
             }
-            let request = match self.input {
-                Input::VoteRequest(it) if !it.pre_vote && it.candidate.id == to => it,
-                _ => return assume("a vote answers a request of its candidate", false),
-            };
-            require(
-                "a node votes only in its own epoch",
-                request.epoch == after.epoch && response.epoch == after.epoch,
-            );
-            require("a node votes only under its own directory id", names(request.voter, after.me));
-            let earlier_vote = before.vote.filter(|_| before.epoch == after.epoch);
-            require(
-                "a node votes once in an epoch",
-                earlier_vote.is_none_or(|it| it == request.candidate),
-            );
-            let named = LogEnd { last_epoch: request.last_epoch, offset: request.end };
-            require(
-                "a node votes only for a log as complete as its own",
-                earlier_vote.is_some() || named >= before.end,
-            );
-            self.give_vote(request.candidate);
+            let request = self.request_of(*to);
+            assume("a vote answers a request of its candidate", request.is_some());
+            if let Some(request) = request {
+                self.grant(&request, response);
+            }
         }
+    }
+
+    /// The event of this step, if it is this candidate's request for a real vote.
+    fn request_of(&self, candidate: NodeId) -> Option<Vote> {
+        match self.input {
+            Input::VoteRequest(request)
+                if !request.pre_vote && request.candidate.id == candidate =>
+            {
+                Some(request)
+            }
+            _ => None,
+        }
+    }
+
+    fn grant(&self, request: &Vote, response: &VoteResponse) {
+        let Step { before, after, .. } = self;
+        require(
+            "a node votes only in its own epoch",
+            request.epoch == after.epoch && response.epoch == after.epoch,
+        );
+        require("a node votes only under its own directory id", names(request.voter, after.me));
+        let has_voted = before.epoch == after.epoch && before.vote.is_some();
+        require(
+            "a node votes once in an epoch",
+            !has_voted || before.vote == Some(request.candidate),
+        );
+        require(
+            "a node votes only for a log as complete as its own",
+            has_voted || LogEnd::of_candidate(request) >= before.end,
+        );
+        self.give_vote(request.candidate);
     }
 
     fn give_vote(&self, candidate: ReplicaKey) {
         let Step { before, after, .. } = self;
-        let vote = (after.epoch, Some(candidate));
         require("a node with a damaged log neither votes nor stands", !before.is_damaged);
-        let is_new = (before.epoch, before.vote) != vote;
-        let has_vote = |stored: &StoredState| (stored.epoch, stored.vote) == vote;
-        let tells_of_vote = |message: &Message<B>| match message {
-            Message::Vote(request) => !request.pre_vote,
-            Message::VoteResponse(_) | Message::BeginQuorumEpoch(_) => true,
-            _ => false,
-        };
+        let promise = Promise::Vote { epoch: after.epoch, candidate };
         require(
             "a vote is stored before a message tells of it",
-            after.vote == Some(candidate)
-                && self.stores_before_telling(is_new, has_vote, tells_of_vote),
+            after.vote == Some(candidate) && self.stores_before_telling(promise),
         );
     }
 
@@ -138,20 +163,27 @@ impl<B> Step<'_, B> {
         if !after.is_candidate() || self.stands() {
             return;
         }
-        let is_new = |&&voter: &&ReplicaKey| after.has_vote_of(voter) && !before.has_vote_of(voter);
-        for voter in after.voters_in_force.iter().filter(is_new) {
-            let response = match self.input {
-                Input::VoteResponse(from, response) if from == voter.id => Some(response),
-                _ => None,
-            };
+        for &voter in &after.voters_in_force {
+            if before.has_vote_of(voter) || !after.has_vote_of(voter) {
+                continue;
+            }
+            let response = self.response_of(voter);
             require(
                 "a candidate counts only granted votes, and no pre-votes",
-                response.is_some_and(|it| it.granted && !it.pre_vote),
+                response.is_some_and(|response| is_real_vote(&response)),
             );
             require(
                 "a candidate counts only votes of its epoch",
-                response.is_some_and(|it| it.epoch == after.epoch),
+                response.is_some_and(|response| response.epoch == after.epoch),
             );
+        }
+    }
+
+    /// The event of this step, if it is this voter's response.
+    fn response_of(&self, voter: ReplicaKey) -> Option<VoteResponse> {
+        match self.input {
+            Input::VoteResponse(from, response) if from == voter.id => Some(response),
+            _ => None,
         }
     }
 
@@ -161,23 +193,30 @@ impl<B> Step<'_, B> {
             return;
         }
         require("only a candidate becomes leader", before.is_candidate() || self.stands());
-        let votes_now = |voter: ReplicaKey| match self.input {
-            Input::VoteResponse(from, it) => {
-                from == voter.id && it.granted && !it.pre_vote && it.epoch == after.epoch
-            }
-            _ => false,
-        };
-        let has_voted = |voter| match self.stands() {
-            true => names(voter, after.me),
-            false => before.has_vote_of(voter) || votes_now(voter),
-        };
         require(
             "a leader has the votes of a majority of the voters",
-            is_majority(&before.voters, has_voted),
+            is_majority(&before.voters, |voter| self.has_elected(voter)),
         );
-        require(
-            "a new leader knows no voter's position",
-            after.voters_in_force.iter().all(|&voter| after.position_of(voter) == Offset::ZERO),
-        );
+        for &voter in &after.voters_in_force {
+            require(
+                "a new leader knows no voter's position",
+                after.position_of(voter) == Offset::ZERO,
+            );
+        }
     }
+
+    /// Whether the new leader has the vote of `voter`, from this step or an earlier one.
+    fn has_elected(&self, voter: ReplicaKey) -> bool {
+        if self.stands() {
+            return names(voter, self.after.me);
+        }
+        let votes_now = self
+            .response_of(voter)
+            .is_some_and(|response| is_real_vote(&response) && response.epoch == self.after.epoch);
+        self.before.has_vote_of(voter) || votes_now
+    }
+}
+
+fn is_real_vote(response: &VoteResponse) -> bool {
+    response.granted && !response.pre_vote
 }

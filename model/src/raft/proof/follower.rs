@@ -10,12 +10,13 @@ use crate::raft::Message;
 impl<B> Step<'_, B> {
     pub(super) fn fetch(&self) {
         let after = &self.after;
-        for (_, message) in self.sent() {
+        for message in self.sent() {
             let Message::Fetch(fetch) = message else { continue };
-            let named = LogEnd { last_epoch: fetch.last_epoch, offset: fetch.offset };
             require(
                 "a fetch names the node's own epoch and log",
-                (fetch.replica, fetch.epoch, named) == (after.me, after.epoch, after.end),
+                fetch.replica == after.me
+                    && fetch.epoch == after.epoch
+                    && LogEnd::of_fetcher(fetch) == after.end,
             );
             require(
                 "a voter fetches only behind flushed records",
@@ -48,11 +49,11 @@ impl<B> Step<'_, B> {
     /// The log may end before `truncated_to`, because it removes whole batches. Logs have no part of a batch in common.
     fn truncate(&self, response: Response) {
         let Step { before, after, .. } = self;
-        let is_behind = |(to, divergence)| to >= divergence && after.end.offset <= to;
-        require(
-            "a follower truncates only behind the divergence",
-            self.truncated_to.zip(response.divergence).is_some_and(is_behind),
-        );
+        let is_behind_divergence = match (self.truncated_to, response.divergence) {
+            (Some(to), Some(divergence)) => to >= divergence && after.end.offset <= to,
+            _ => false,
+        };
+        require("a follower truncates only behind the divergence", is_behind_divergence);
         require(
             "a follower truncates nothing below its high watermark",
             after.end.offset >= before.high_watermark,
@@ -64,11 +65,8 @@ impl<B> Step<'_, B> {
         if !self.changes_log() && after.high_watermark == before.high_watermark {
             return;
         }
-        let replaced = LogEnd { last_epoch: snapshot.epoch, offset: snapshot.end };
-        require(
-            "a snapshot replaces only a log that lacks its records",
-            after.end == if is_in_log { before.end } else { replaced },
-        );
+        let due_end = if is_in_log { before.end } else { LogEnd::of_snapshot(snapshot) };
+        require("a snapshot replaces only a log that lacks its records", after.end == due_end);
         require(
             "a snapshot lowers no high watermark",
             (before.high_watermark..=snapshot.end).contains(&after.high_watermark),
@@ -84,10 +82,10 @@ impl<B> Step<'_, B> {
                 after.voters_in_force == after.voters,
             );
         }
-        let covered = after.snapshot.map_or(Offset::ZERO, |snapshot| snapshot.end);
         assume(
             "a log drops only committed records that its snapshot has",
-            after.start == before.start || after.start <= covered.min(after.high_watermark),
+            after.start == before.start
+                || after.start <= after.snapshot_end().min(after.high_watermark),
         );
     }
 }

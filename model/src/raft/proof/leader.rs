@@ -32,8 +32,8 @@ impl<B> Step<'_, B> {
 
     fn change_voters(&self) {
         let Step { before, after, .. } = self;
-        let (added, removed) =
-            (after.voters.without(&before.voters), before.voters.without(&after.voters));
+        let added = after.voters.without(&before.voters);
+        let removed = before.voters.without(&after.voters);
         let is_one_record = after.voters_at == Some(before.end.offset);
         require(
             "a change adds or removes one voter",
@@ -58,23 +58,24 @@ impl<B> Step<'_, B> {
             "a leader commits only up to a record of its epoch",
             after.has_own_record_before(end),
         );
-        let has_flushed = |voter| {
-            if names(voter, after.me) {
-                after.flushed >= end
-            } else {
-                self.position_of(voter) >= end
-            }
-        };
         // A fetch can commit records, and then let the leader add its sender.
-        let is_before_change = end <= before.end.offset && is_majority(&before.voters, has_flushed);
+        let is_before_change =
+            end <= before.end.offset && self.majority_has_flushed(&before.voters, end);
         require(
             "a leader commits only what a majority of the voters has flushed",
-            is_before_change || is_majority(&after.voters, has_flushed),
+            is_before_change || self.majority_has_flushed(&after.voters, end),
         );
     }
 
+    fn majority_has_flushed(&self, voters: &[ReplicaKey], end: Offset) -> bool {
+        is_majority(voters, |voter| self.flushed_by(voter) >= end)
+    }
+
     /// The position that the proof allows. The machine no longer has one if the commit has made it resign.
-    fn position_of(&self, voter: ReplicaKey) -> Offset {
+    fn flushed_by(&self, voter: ReplicaKey) -> Offset {
+        if names(voter, self.after.me) {
+            return self.after.flushed;
+        }
         let earlier = if self.wins() { Offset::ZERO } else { self.before.position_of(voter) };
         match self.input {
             Input::Fetch(ReceivedFetch { fetch, agrees: true, .. })
@@ -106,7 +107,7 @@ impl<B> Step<'_, B> {
     }
 
     pub(super) fn answer_fetch(&self) {
-        for (_, message) in self.sent() {
+        for message in self.sent() {
             let Message::FetchResponse(response) = message else { continue };
             if matches!(response.outcome, FetchOutcome::Snapshot(_) | FetchOutcome::Refused(_)) {
                 continue;
@@ -116,8 +117,9 @@ impl<B> Step<'_, B> {
             };
             assume(
                 "a response names the fetch that it answers",
-                (response.epoch, response.offset, response.last_epoch)
-                    == (fetch.epoch, fetch.offset, fetch.last_epoch),
+                response.epoch == fetch.epoch
+                    && response.offset == fetch.offset
+                    && response.last_epoch == fetch.last_epoch,
             );
             if let FetchOutcome::Records { high_watermark, .. } = response.outcome {
                 require_agreement(agrees);
@@ -142,8 +144,10 @@ impl<B> Step<'_, B> {
     /// The fetch to which the node reacts as a leader.
     fn received_fetch(&self) -> Option<ReceivedFetch> {
         let received = match self.input {
-            Input::Fetch(it) if self.before.is_leader() && it.fetch.epoch == self.before.epoch => {
-                Some(it)
+            Input::Fetch(received)
+                if self.before.is_leader() && received.fetch.epoch == self.before.epoch =>
+            {
+                Some(received)
             }
             _ => None,
         };

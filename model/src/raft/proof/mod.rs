@@ -7,13 +7,15 @@
 mod elections;
 mod follower;
 mod leader;
+mod recovery;
 mod state;
 #[cfg(test)]
 mod tests;
 
 use super::{Effect, Message};
-use crate::{NodeId, Offset};
+use crate::Offset;
 
+pub(super) use recovery::{LeadersEnd, Repair, Restart};
 pub(super) use state::{Input, State};
 
 /// One step of the machine. `B` is the log's batch.
@@ -29,7 +31,9 @@ pub(super) struct Step<'a, B> {
 impl<B> Step<'_, B> {
     #[inline(never)]
     pub(super) fn check(&self) {
-        self.restart();
+        if matches!(self.input, Input::Started) {
+            recovery::require_no_role(&self.after);
+        }
         self.vote();
         self.stand();
         self.enter_epoch();
@@ -48,10 +52,10 @@ impl<B> Step<'_, B> {
         self.keep_records_and_voters();
     }
 
-    /// The messages of this step, with their receivers.
-    fn sent(&self) -> impl Iterator<Item = (NodeId, &Message<B>)> {
+    /// The messages of this step.
+    fn sent(&self) -> impl Iterator<Item = &Message<B>> {
         self.effects.iter().filter_map(|effect| match effect {
-            Effect::Send { to, message, .. } => Some((*to, message)),
+            Effect::Send { message, .. } => Some(message),
             _ => None,
         })
     }

@@ -43,6 +43,20 @@ pub(super) struct LogEnd {
     pub offset: Offset,
 }
 
+impl LogEnd {
+    pub(super) fn of_candidate(request: &Vote) -> LogEnd {
+        LogEnd { last_epoch: request.last_epoch, offset: request.end }
+    }
+
+    pub(super) fn of_fetcher(fetch: &Fetch) -> LogEnd {
+        LogEnd { last_epoch: fetch.last_epoch, offset: fetch.offset }
+    }
+
+    pub(super) fn of_snapshot(snapshot: SnapshotId) -> LogEnd {
+        LogEnd { last_epoch: snapshot.epoch, offset: snapshot.end }
+    }
+}
+
 /// An event without its records, and with what the log said about it before the step.
 #[derive(Clone, Copy)]
 pub(in crate::raft) enum Input {
@@ -133,10 +147,16 @@ impl State {
 
     /// Whether the record before `offset` is of the node's epoch.
     pub(super) fn has_own_record_before(&self, offset: Offset) -> bool {
-        let is_in_snapshot = |it: SnapshotId| it.epoch == self.epoch && it.end <= offset;
+        let is_in_snapshot = self
+            .snapshot
+            .is_some_and(|snapshot| snapshot.epoch == self.epoch && snapshot.end <= offset);
         self.end.last_epoch == self.epoch
             && offset <= self.end.offset
-            && (offset > self.earlier_epochs_end || self.snapshot.is_some_and(is_in_snapshot))
+            && (offset > self.earlier_epochs_end || is_in_snapshot)
+    }
+
+    pub(super) fn snapshot_end(&self) -> Offset {
+        self.snapshot.map_or(Offset::ZERO, |snapshot| snapshot.end)
     }
 }
 
@@ -161,15 +181,15 @@ impl Input {
             Event::Received { message: Message::Fetch(fetch), .. }
             | Event::ParkExpired { fetch, .. } => Input::Fetch(ReceivedFetch {
                 fetch,
-                agrees: has(log, LogEnd { last_epoch: fetch.last_epoch, offset: fetch.offset }),
+                agrees: has(log, LogEnd::of_fetcher(&fetch)),
                 end_of_epoch: log.end_of_epoch(fetch.last_epoch.0),
             }),
             Event::Received { message: Message::FetchResponse(ref response), .. } => {
                 Input::Response(Response::of(response, log))
             }
             Event::SnapshotInstalled(snapshot) => {
-                let end = LogEnd { last_epoch: snapshot.epoch, offset: snapshot.end };
-                let is_in_log = snapshot.end <= log.start() || has(log, end);
+                let is_in_log =
+                    snapshot.end <= log.start() || has(log, LogEnd::of_snapshot(snapshot));
                 Input::SnapshotInstalled { snapshot, is_in_log }
             }
             _ => Input::Other,
@@ -179,12 +199,16 @@ impl Input {
 
 impl Response {
     fn of<L: RaftLog>(response: &FetchResponse<L::Batch>, log: &L) -> Response {
-        let (high_watermark, divergence) = match response.outcome {
-            FetchOutcome::Records { high_watermark, .. } => (Some(high_watermark), None),
+        let high_watermark = match response.outcome {
+            FetchOutcome::Records { high_watermark, .. } => Some(high_watermark),
+            _ => None,
+        };
+        let divergence = match response.outcome {
             FetchOutcome::Diverging(leaders) => {
-                (None, Some(leaders.end.min(log.end_of_epoch(leaders.epoch).end)))
+                let own = log.end_of_epoch(leaders.epoch);
+                Some(leaders.end.min(own.end))
             }
-            FetchOutcome::Snapshot(_) | FetchOutcome::Refused(_) => (None, None),
+            _ => None,
         };
         let asked = LogEnd { last_epoch: response.last_epoch, offset: response.offset };
         Response { epoch: response.epoch, asked, high_watermark, divergence }

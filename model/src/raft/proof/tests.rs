@@ -1,7 +1,7 @@
 //! Each condition can fail. The known bugs in `model/check/src/quorum/mutations.rs` break the ones that are not here.
 
 use super::state::{LogEnd, Part, ReceivedFetch, Response};
-use super::{Input, State, Step};
+use super::{Input, LeadersEnd, Repair, Restart, State, Step};
 use crate::inline::InlineVec;
 use crate::proof::Findings;
 use crate::raft::voters::VoterSet;
@@ -36,7 +36,8 @@ impl Case {
     /// The node enters the next epoch, and votes in it.
     fn store_vote(&mut self, candidate: ReplicaKey) {
         let stored = StoredState { epoch: NEXT_EPOCH, leader: None, vote: Some(candidate) };
-        (self.after.epoch, self.after.vote) = (stored.epoch, stored.vote);
+        self.after.epoch = stored.epoch;
+        self.after.vote = stored.vote;
         self.effects.push(Effect::Store(stored));
     }
 
@@ -96,11 +97,10 @@ fn leading(positions: [i64; 3]) -> Part {
 }
 
 fn request(candidate: i32, voter: i32) -> Vote {
-    let (candidate, voter) = (key(candidate), key(voter));
     Vote {
         epoch: NEXT_EPOCH,
-        candidate,
-        voter,
+        candidate: key(candidate),
+        voter: key(voter),
         last_epoch: EPOCH,
         end: END.offset,
         pre_vote: false,
@@ -151,13 +151,15 @@ fn appends() -> Case {
 fn removes_a_voter() -> Case {
     let mut step = appends();
     step.after.voters.remove(2);
-    (step.after.voters_in_force, step.after.voters_at) = (step.after.voters, Some(END.offset));
+    step.after.voters_in_force = step.after.voters;
+    step.after.voters_at = Some(END.offset);
     step
 }
 
 /// The leader answers a fetch of node 2, whose log ends at offset 2 in this epoch.
 fn answers(last_epoch: Epoch, end_of_epoch: EpochEnd, outcome: FetchOutcome<()>) -> Case {
-    let (offset, agrees) = (Offset(2), end_of_epoch.end >= Offset(2));
+    let offset = Offset(2);
+    let agrees = end_of_epoch.end >= offset;
     let fetch = fetch(2, LogEnd { last_epoch, offset });
     let mut step = Case::of(leader, Input::Fetch(ReceivedFetch { fetch, agrees, end_of_epoch }));
     let response = FetchResponse { epoch: EPOCH, leader: None, offset, last_epoch, outcome };
@@ -181,7 +183,8 @@ fn takes_records() -> Case {
     let high_watermark = Some(Offset(2));
     let response = Response { epoch: EPOCH, asked: END, high_watermark, divergence: None };
     let mut step = Case::of(follower, Input::Response(response));
-    (step.after.end.offset, step.after.flushed) = (Offset(5), Offset(5));
+    step.after.end.offset = Offset(5);
+    step.after.flushed = Offset(5);
     step.send(Message::Fetch(fetch(1, step.after.end)));
     step
 }
@@ -190,7 +193,8 @@ fn truncates() -> Case {
     let divergence = Some(Offset(3));
     let response = Response { epoch: EPOCH, asked: END, high_watermark: None, divergence };
     let mut step = Case::of(follower, Input::Response(response));
-    (step.after.end.offset, step.truncated_to) = (Offset(3), divergence);
+    step.after.end.offset = Offset(3);
+    step.truncated_to = divergence;
     step
 }
 
@@ -253,7 +257,8 @@ fn a_wrong_candidate_is_found() {
 #[test]
 fn a_wrong_change_of_a_leaders_log_is_found() {
     assert_breaks("only a leader appends new records", appends, |step| {
-        (step.before.part, step.after.part) = (Part::Other, Part::Other);
+        step.before.part = Part::Other;
+        step.after.part = Part::Other;
     });
     assert_breaks("a leader's new records have its epoch", wins, |step| step.after.end = END);
     assert_breaks("a change adds or removes one voter", removes_a_voter, |step| {
@@ -280,7 +285,8 @@ fn a_wrong_answer_to_a_fetch_is_found() {
         },
     );
     assert_breaks("a leader sends no more than its high watermark", takes_a_fetch, |step| {
-        (step.before.high_watermark, step.after.high_watermark) = (Offset(1), Offset(1));
+        step.before.high_watermark = Offset(1);
+        step.after.high_watermark = Offset(1);
     });
     assert_breaks("a response names the fetch that it answers", takes_a_fetch, |step| {
         received_fetch(step).fetch.last_epoch = Epoch(1);
@@ -324,4 +330,68 @@ fn a_wrong_follower_is_found() {
     assert_breaks("a snapshot lowers no high watermark", installs_a_snapshot, |step| {
         step.before.high_watermark = END.offset;
     });
+}
+
+/// The condition that breaks if a node has stored a vote for node 2, and restarts with this mistake.
+fn broken_by_restart(mistake: impl FnOnce(&mut Restart)) -> Option<&'static str> {
+    let stored = StoredState { epoch: EPOCH, leader: None, vote: Some(key(2)) };
+    let snapshot = Some(SnapshotId { end: Offset(2), epoch: EPOCH });
+    let mut restart = Restart { stored, node: State { vote: stored.vote, snapshot, ..follower() } };
+    mistake(&mut restart);
+    restart.check();
+    Findings::take().broken
+}
+
+#[test]
+fn a_wrong_restart_is_found() {
+    assert_eq!(broken_by_restart(|_| {}), None);
+    assert_eq!(
+        broken_by_restart(|restart| restart.stored.epoch = NEXT_EPOCH),
+        Some("a restarted node is in its stored epoch")
+    );
+    assert_eq!(
+        broken_by_restart(|restart| restart.node.vote = None),
+        Some("a restarted node has its stored vote")
+    );
+    assert_eq!(
+        broken_by_restart(|restart| restart.stored.epoch = Epoch(1)),
+        Some("a restarted node has its stored vote"),
+        "the vote is of an earlier epoch than the log"
+    );
+    assert_eq!(
+        broken_by_restart(|restart| restart.node.high_watermark = END.offset),
+        Some("a restarted node takes only its snapshot as committed")
+    );
+    assert_eq!(
+        broken_by_restart(|restart| restart.node.part = leading([0, 0, 0])),
+        Some("a restarted node is neither leader nor candidate")
+    );
+    assert_eq!(
+        broken_by_restart(|restart| restart.node.voters.push(key(4))),
+        Some("the voters in force are those of the log")
+    );
+}
+
+/// The condition that breaks if a log that was longer counts as whole at its leader's end, with this mistake.
+fn broken_by_repair(mistake: impl FnOnce(&mut Repair)) -> Option<&'static str> {
+    let leaders_end = Some(LeadersEnd { epoch: EPOCH, end: END });
+    let mut repair = Repair { node: follower(), former_end: Offset(6), leaders_end };
+    mistake(&mut repair);
+    repair.check();
+    Findings::take().broken
+}
+
+#[test]
+fn a_log_that_counts_as_whole_too_early_is_found() {
+    let early = Some("a damaged log is whole only when flushed to its former end or its leader's");
+    assert_eq!(broken_by_repair(|_| {}), None);
+    assert_eq!(broken_by_repair(|repair| repair.leaders_end = None), early);
+    assert_eq!(broken_by_repair(|repair| repair.node.flushed = Offset(3)), early);
+    assert_eq!(broken_by_repair(|repair| repair.node.epoch = NEXT_EPOCH), early);
+    assert_eq!(broken_by_repair(|repair| repair.node.end.offset = Offset(3)), early);
+    let at_former_end = broken_by_repair(|repair| {
+        repair.leaders_end = None;
+        repair.former_end = END.offset;
+    });
+    assert_eq!(at_former_end, None);
 }

@@ -7,7 +7,7 @@
 use actix::{ActorFutureExt, AsyncContext, Context};
 use kraft_model::log::Log;
 use kraft_model::raft::{Event, FetchOutcome, FetchResponse, Message, StoredState};
-use kraft_model::{Epoch, NodeId, Offset};
+use kraft_model::{NodeId, Offset};
 use kraft_platform::spawn_blocking;
 use kraft_records::Records;
 use kraft_storage::{
@@ -172,13 +172,11 @@ impl QuorumActor {
 
     /// A log that was damaged at the start is whole when the leader has no more records for it.
     pub(super) fn note_caught_up(&mut self, from: NodeId, response: &FetchResponse<Records>) {
-        let is_leader = (Some(from), response.epoch) == (self.quorum.leader(), self.quorum.epoch());
-        let own_end = (self.log.end(), Epoch(self.log.last_epoch()));
-        if is_leader
-            && (response.offset, response.last_epoch) == own_end
-            && matches!(response.outcome, FetchOutcome::Records { batch: None, .. })
+        if let Some(former_end) = self.log.damaged()
+            && self.quorum.has_caught_up(&self.log, from, response)
             && let Some(repaired) = self.log.has_caught_up()
         {
+            self.quorum.check_repair(&self.log, former_end, Some(response));
             drop(spawn_blocking(move || forget_damage(repaired)));
         }
     }

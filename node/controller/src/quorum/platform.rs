@@ -146,7 +146,11 @@ impl QuorumActor {
         match done {
             Ok(Ok(flushed)) => {
                 self.shell.writes.flushed();
-                if let Some(repaired) = self.log.flushed_up_to(flushed) {
+                let damaged = self.log.damaged();
+                if let Some(repaired) = self.log.flushed_up_to(flushed)
+                    && let Some(former_end) = damaged
+                {
+                    self.quorum.check_repair(&self.log, former_end, None);
                     spawn_blocking(move || forget_damage(repaired));
                 }
                 self.publish_flushed();
