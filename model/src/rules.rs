@@ -105,6 +105,8 @@ bugs! {
     CommitOnNack = "commit-on-nack",
     /// Q8: a batch that the log already holds is appended without truncating the log first.
     TruncateThenAppend = "truncate-then-append",
+    /// Q8: a follower also removes its records of later epochs than the one that its leader names.
+    TruncateToLeadersEnd = "truncate-to-leaders-end",
     /// Q5, Q7: a majority is more than half.
     MajorityIsHalf = "majority-is-half",
     /// Q7: the leader counts only while it is a voter.

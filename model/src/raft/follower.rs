@@ -133,6 +133,9 @@ impl<R: Rules> Quorum<R> {
             // Also removes records that the leader has; they are fetched again.
             to = self.high_watermark;
         }
+        if self.rules.injects(Bug::TruncateToLeadersEnd) {
+            to = leaders.end;
+        }
         if to < self.high_watermark {
             let leader = self.leader();
             self.retry_later(io);

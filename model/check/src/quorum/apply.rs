@@ -21,7 +21,7 @@ impl<const N: usize> QuorumModel<N> {
         self.run(state, action);
     }
 
-    fn run(&self, state: &mut State<N>, action: Action) {
+    pub(super) fn run(&self, state: &mut State<N>, action: Action) {
         let mut turn = Turn::new(state, self);
         match action {
             Action::Deliver { from, to, at } => {
@@ -104,18 +104,22 @@ impl<const N: usize> QuorumModel<N> {
     }
 
     fn deliver_all(&self, state: &mut State<N>) {
-        let next = |state: &State<N>| {
-            let disks = (0..N).find_map(|at| {
-                let node = &state.nodes[at];
-                let stored = node.file.pending.map(|_| Action::Stored(at));
-                stored.or(node.flushing.then_some(Action::Flushed(at)))
-            });
-            let arrival = |(from, to, _)| Action::Deliver { from, to, at: 0 };
-            disks.or(state.network.queues().next().map(arrival))
-        };
-        while let Some(action) = next(state) {
+        while let Some(action) = Self::next_write_or_arrival(state) {
             self.run(state, action);
         }
+    }
+
+    pub(super) fn next_write_or_arrival(state: &State<N>) -> Option<Action> {
+        for (at, node) in state.nodes.iter().enumerate() {
+            if node.file.pending.is_some() {
+                return Some(Action::Stored(at));
+            }
+            if node.flushing {
+                return Some(Action::Flushed(at));
+            }
+        }
+        let (from, to, _) = state.network.queues().next()?;
+        Some(Action::Deliver { from, to, at: 0 })
     }
 
     fn key_of(&self, state: &State<N>, at: usize) -> ReplicaKey {

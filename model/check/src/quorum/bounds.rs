@@ -62,6 +62,8 @@ pub struct Bounds {
     pub checks_voter_sets: bool,
     /// Check that any majority of the committed voters can elect one of its members.
     pub checks_electability: bool,
+    /// Check that each follower reaches the leader's log once the faults have ended.
+    pub checks_catching_up: bool,
 }
 
 /// Which equivalent states and orders are visited only once. The arguments are in

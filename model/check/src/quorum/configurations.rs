@@ -34,6 +34,7 @@ pub(super) const NO_FAULTS: Bounds = Bounds {
     checks_stability: false,
     checks_voter_sets: true,
     checks_electability: false,
+    checks_catching_up: false,
 };
 
 /// A crash that loses unflushed writes, at any time in two epochs, and a follower that takes its
@@ -257,6 +258,28 @@ pub(super) const WIPED: Bounds = Bounds { name: "quorum-wiped", wipes: 1, ..NO_F
 /// Twice a node loses the end of its log, from any record on. It must not vote until it has fetched those records again.
 pub(super) const DAMAGED: Bounds = Bounds { name: "quorum-damaged", damages: 2, ..NO_FAULTS };
 
+/// Three leaders in a row, so that a follower can have records of an epoch that its leader lacks.
+pub(super) const CATCHING_UP: Bounds = Bounds {
+    name: "quorum-catching-up",
+    epochs: 3,
+    records: 0,
+    timeouts: 3,
+    checks_catching_up: true,
+    ..NO_FAULTS
+};
+
+/// A follower needs a snapshot or a record, and loses its connection or its memory.
+const CATCHING_UP_AFTER_FAULTS: Bounds = Bounds {
+    name: "quorum-catching-up-faults",
+    epochs: 1,
+    timeouts: 1,
+    snapshots: 1,
+    breaks: 1,
+    crashes: 1,
+    checks_catching_up: true,
+    ..NO_FAULTS
+};
+
 /// Five voters, of which two may lack a committed record.
 pub(super) const FIVE_VOTERS: Bounds = Bounds { name: "quorum-five-voters", ..NO_FAULTS };
 
@@ -295,6 +318,8 @@ pub(crate) fn configurations() -> Vec<Configuration> {
         configuration!(QuorumModel::<3>::new(LOSSY), Tier::Full),
         configuration!(QuorumModel::<3>::new(WIPED), Tier::Quick),
         configuration!(QuorumModel::<3>::new(DAMAGED), Tier::Quick),
+        configuration!(QuorumModel::<3>::new(CATCHING_UP), Tier::Quick),
+        configuration!(QuorumModel::<3>::new(CATCHING_UP_AFTER_FAULTS), Tier::Quick),
         configuration!(QuorumModel::<5>::new(FIVE_VOTERS), Tier::Quick),
         configuration!(QuorumModel::<3>::new(STRANGERS), Tier::Quick),
         configuration!(QuorumModel::<3>::new(LIES), Tier::Quick),

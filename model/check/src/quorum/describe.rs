@@ -24,6 +24,7 @@ pub(crate) const IMMUTABLE: &str = "the committed prefix never changes";
 pub(crate) const DURABLE: &str = "committed records are on a majority's disks";
 pub(super) const STABLE: &str = "no node becomes a candidate while a majority follows the leader";
 pub(super) const ELECTABLE: &str = "any majority can elect one of its members";
+pub(super) const CATCHES_UP: &str = "after the faults, each follower reaches the leader's log";
 pub(super) const SNAPSHOT_RECORDS: &str = "a snapshot has the committed records before its end";
 pub(super) const COVERED: &str = "a snapshot covers all records before the log's start";
 pub(super) const VOTERS_FOLLOW: &str = "a node uses the latest voter set of its log";
@@ -62,6 +63,9 @@ pub(crate) fn rule_of(property: &str) -> &'static str {
         }
         ELECTABLE => {
             "Q3, Q12, Q13: logs compare in dictionary order, and the node with the longest log campaigns and is heard"
+        }
+        CATCHES_UP => {
+            "Q6, Q8, Q11: each response brings a follower closer to its leader, and a lost one is asked for again"
         }
         SNAPSHOT_RECORDS => {
             "Q11: a snapshot has exactly the committed records below the offset in its name"

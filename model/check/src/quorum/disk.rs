@@ -312,3 +312,70 @@ impl std::fmt::Debug for Stored {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use kraft_model::trace::ExtentLog;
+
+    use super::*;
+
+    /// The modelled log, and one that has its epochs in the cache that a node uses.
+    #[derive(Clone, Default)]
+    struct Logs {
+        modelled: DiskLog,
+        real: ExtentLog,
+    }
+
+    impl Logs {
+        fn appended(&self, epoch: Epoch) -> Logs {
+            let mut next = self.clone();
+            next.modelled.append_leader_change(epoch, NodeId(1));
+            next.real.append_leader_change(epoch, NodeId(1));
+            next
+        }
+
+        fn truncated(&self, to: Offset) -> Logs {
+            let mut next = self.clone();
+            next.modelled.truncate(to);
+            next.real.truncate(to);
+            next
+        }
+
+        fn cut_to(&self, snapshot: Run) -> Logs {
+            let mut next = self.clone();
+            next.modelled.placed = snapshot;
+            next.modelled.cut_to_snapshot(snapshot_id(snapshot));
+            next.real.cut_to_snapshot(snapshot_id(snapshot));
+            next
+        }
+
+        fn successors(&self) -> Vec<Logs> {
+            let log = &self.modelled;
+            let epoch = log.last_epoch().max(1);
+            let with_next_epoch = self.appended(Epoch(epoch + 1));
+            let with_leaders_snapshot = self.cut_to(with_next_epoch.modelled.full_log());
+            let mut all = vec![self.appended(Epoch(epoch)), with_next_epoch, with_leaders_snapshot];
+            for offset in (log.start().0..log.end().0).map(Offset) {
+                all.push(self.truncated(offset));
+                all.push(self.cut_to(log.fold(offset.plus(1))));
+            }
+            all
+        }
+
+        fn assert_agree(&self, more_steps: usize) {
+            let Logs { modelled, real } = self;
+            assert_eq!(modelled.last_epoch(), real.last_epoch(), "{modelled:?}");
+            for epoch in 0..=real.last_epoch() + 1 {
+                assert_eq!(modelled.end_of_epoch(epoch), real.end_of_epoch(epoch), "{modelled:?}");
+            }
+            if more_steps > 0 {
+                self.successors().iter().for_each(|next| next.assert_agree(more_steps - 1));
+            }
+        }
+    }
+
+    #[test]
+    fn the_modelled_log_has_the_epochs_that_a_real_one_has() {
+        Logs::default().assert_agree(6);
+    }
+}

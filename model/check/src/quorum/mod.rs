@@ -36,6 +36,7 @@ mod actions;
 mod alone;
 mod apply;
 mod bounds;
+mod catching_up;
 mod claims;
 mod configurations;
 pub(crate) mod describe;

@@ -2,8 +2,8 @@
 //! holds with it.
 
 use super::configurations::{
-    ELECTION, FIVE_VOTERS, FOUR_AND_ONE, LIES, MISSED_VOTER, NO_FAULTS, OBSERVER_ELECTED, PREVOTE,
-    RECONFIG, SNAPSHOT, STRANGERS, THREE_AND_TWO, WIPED,
+    CATCHING_UP, ELECTION, FIVE_VOTERS, FOUR_AND_ONE, LIES, MISSED_VOTER, NO_FAULTS,
+    OBSERVER_ELECTED, PREVOTE, RECONFIG, SNAPSHOT, STRANGERS, THREE_AND_TWO, WIPED,
 };
 use super::{Action, Bounds, Delivery, QuorumModel, Reductions};
 use crate::{Mutated, Mutation, mutated};
@@ -139,6 +139,8 @@ fn of_the_log() -> Vec<Mutation> {
         mutation!(CommitOnNack is killed by NO_FAULTS),
         mutation!(IgnoreDivergence is killed by NO_FAULTS),
         mutation!(TruncateThenAppend is killed by THREE_EPOCHS),
+        mutation!(TruncateToLeadersEnd is killed by CATCHING_UP),
+        mutation!(TruncateToLeadersEnd, Survives, of, 3, Bounds { records: 0, ..THREE_EPOCHS }),
         mutation!(HwFromDivergence is killed by Bounds { records: 0, ..THREE_EPOCHS }),
         mutation!(HwBeyondOwnEnd is killed by Bounds { epochs: 1, ..NO_FAULTS }),
         mutation!(HwFalls is killed by NO_FAULTS),

@@ -2,7 +2,7 @@
 
 use stateright::Model;
 
-use super::configurations::{DAMAGED, NO_FAULTS, PREVOTE, RECONFIG, SNAPSHOT};
+use super::configurations::{CATCHING_UP, DAMAGED, NO_FAULTS, PREVOTE, RECONFIG, SNAPSHOT};
 use super::record::{Record, Run};
 use super::state::State;
 use super::{Bounds, Delivery, QuorumModel, describe, properties};
@@ -54,6 +54,8 @@ negative_controls! {
         by_bug(Bug::PrevoteUnderLiveLeader, Bounds { records: 0, partitions: 0, ..PREVOTE }),
     a_majority_that_cannot_elect_a_leader_is_detected:
         describe::ELECTABLE => by_bug(Bug::CompareLogMemberwise, TWO_RECORDS),
+    a_follower_that_never_catches_up_is_detected:
+        describe::CATCHES_UP => by_bug(Bug::TruncateToLeadersEnd, CATCHING_UP),
     a_snapshot_with_other_records_is_detected: describe::SNAPSHOT_RECORDS =>
         by_bug(Bug::SkipLogUpToDate, Bounds { crashes: 0, epochs: 2, ..SNAPSHOT }),
     a_log_that_begins_after_its_snapshot_is_detected:
@@ -124,5 +126,6 @@ const EVERYTHING: Bounds = Bounds {
     observers: Some(1),
     checks_stability: true,
     checks_electability: true,
+    checks_catching_up: true,
     ..NO_FAULTS
 };

@@ -106,6 +106,10 @@ pub(super) fn invariants<const N: usize>(bounds: &Bounds) -> Vec<Property<Quorum
             model.any_majority_can_elect(s)
         }));
     }
+    if bounds.checks_catching_up {
+        invariants
+            .push(Property::always(describe::CATCHES_UP, QuorumModel::<N>::followers_catch_up));
+    }
     if bounds.snapshots > 0 {
         invariants.extend(of_snapshots());
     }
