@@ -81,7 +81,7 @@ fn report(outcome: &Outcome) -> bool {
 fn line(outcome: &Outcome) -> String {
     let unmet = outcome.reached.iter().find(|(_, is_met)| !is_met);
     let verdict = match (&outcome.violation, unmet) {
-        (Some(found), _) => format!("violated: {}", found.property),
+        (Some(found), _) => format!("violated: {}", found.verdict),
         _ if !outcome.complete => "incomplete".to_owned(),
         (None, Some((condition, _))) => format!("never met: {condition}"),
         (None, None) => "holds".to_owned(),

@@ -12,6 +12,7 @@ use kraft_model::proof::Findings;
 use stateright::{Expectation, Property};
 
 use super::Checked;
+use super::bounds::in_plain_words;
 use super::scene::Scene;
 use super::shared::Digest;
 
@@ -163,7 +164,7 @@ impl<M: Checked> AnyModel for Typed<M> {
     }
 
     fn bounds(&self) -> String {
-        self.model.bounds()
+        in_plain_words(&self.model.bounds())
     }
 
     fn init_states(&self) -> Vec<AnyState> {

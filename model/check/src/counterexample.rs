@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use kraft_model::proof::REFINES;
 use stateright::{Expectation, Model};
 
 use super::any_model::{AnyAction, AnyModel, AnyState};
@@ -13,6 +14,8 @@ pub struct Counterexample {
     pub bounds: String,
     /// The invariant that is violated in the last state.
     pub property: &'static str,
+    /// What is wrong there: see [`verdict`].
+    pub verdict: String,
     /// The rule of the protocol that the invariant checks.
     pub rule: &'static str,
     pub steps: Vec<Step>,
@@ -27,6 +30,15 @@ pub struct Step {
     pub action: String,
     /// The step in words: the action, and what it has changed.
     pub text: String,
+}
+
+/// What is wrong in the last state of a counterexample with this `evidence`. All conditions of the proofs are one invariant,
+/// so that one gives way to the condition.
+pub fn verdict(property: &str, evidence: &[String]) -> String {
+    match evidence.first() {
+        Some(finding) if property == REFINES => finding.clone(),
+        _ => property.to_owned(),
+    }
 }
 
 /// The first invariant that is violated in `state`.
@@ -62,6 +74,7 @@ impl Counterexample {
             model: model.name(),
             bounds: model.bounds(),
             property,
+            verdict: verdict(property, &model.evidence(&state)),
             rule: model.rule_of(property),
             steps,
             unique_states,
@@ -79,7 +92,7 @@ impl fmt::Display for Counterexample {
                 writeln!(f, "      {line}")?;
             }
         }
-        writeln!(f, "   => violated: {}", self.property)?;
+        writeln!(f, "   => violated: {}", self.verdict)?;
         writeln!(f, "      rule:     {}", self.rule)
     }
 }

@@ -1,4 +1,4 @@
-//! What kraft guarantees, and what each guarantee rests on. `kraft check` ends with this list, and a test compares it with
+//! What kraft guarantees, and what each guarantee rests on. `kraft check --guarantees` prints this list, and a test compares it with
 //! docs/guarantees.md.
 
 /// One promise to kraft's users.
@@ -28,6 +28,9 @@ impl Guarantee {
         model.split('-').next().is_some_and(|family| self.families.contains(&family))
     }
 }
+
+/// Checks the proofs, in a clone of the source.
+pub const PROOFS_COMMAND: &str = ".ci/run proofs";
 
 pub const GUARANTEES: &[Guarantee] = &[
     Guarantee {

@@ -15,6 +15,7 @@
 mod about;
 mod any_model;
 pub(crate) mod balancer;
+mod bounds;
 pub mod broker;
 mod charges;
 pub mod cleaner;
@@ -63,11 +64,11 @@ mod value;
 
 pub use about::{About, about};
 pub use count::{Count, Projected, count};
-pub use counterexample::{Counterexample, Step};
+pub use counterexample::{Counterexample, Step, verdict};
 pub use explore::explore;
 pub use explorer::serve;
 pub use first_steps::{first_difference, first_steps};
-pub use guarantees::{Basis, GUARANTEES, Guarantee};
+pub use guarantees::{Basis, GUARANTEES, Guarantee, PROOFS_COMMAND};
 pub use outcome::{Outcome, SearchLimits};
 pub use progress::Progress;
 pub use refinement::StepCheck;
@@ -142,7 +143,7 @@ pub trait Checked:
     /// The model's name on the command line.
     fn name(&self) -> &'static str;
 
-    /// The bounds in one line.
+    /// The bounds in one line. Write each count with its plural: counts of 0 are left out later, and those of 1 corrected.
     fn bounds(&self) -> String;
 
     /// A step in words: the action, and what it has changed.

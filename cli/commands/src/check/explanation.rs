@@ -1,7 +1,7 @@
 //! A counterexample for people: the bug, the first state, the steps, and who lacks what in the end.
 
 use kraft_check::scene::Frame;
-use kraft_check::{End, Replayed};
+use kraft_check::{End, Replayed, verdict};
 use kraft_model::Bug;
 use serde::Serialize;
 
@@ -16,7 +16,7 @@ pub(super) struct Explanation {
     given: Vec<String>,
     first_state: String,
     /// Who lacks what in the last state.
-    evidence: Vec<String>,
+    pub evidence: Vec<String>,
     #[serde(skip)]
     title: String,
     #[serde(skip)]
@@ -41,12 +41,17 @@ impl Explanation {
         evidence.retain(|_| matches!(end, End::Violated { .. }));
         let mut ending = match end {
             End::Violated { property, rule } => {
-                format!("   => violated: {property}\n      rule:     {rule}\n")
+                let verdict = verdict(property, &evidence);
+                format!("   => violated: {verdict}\n      rule:     {rule}\n")
             }
             End::Impossible => format!("   => step {} is no longer possible\n", steps.len() + 1),
             End::Holds => "   => no invariant is violated\n".to_owned(),
         };
-        ending.extend(evidence.iter().map(|sentence| format!("      here:     {sentence}\n")));
+        for sentence in &evidence {
+            if !ending.contains(sentence) {
+                ending += &format!("      here:     {sentence}\n");
+            }
+        }
         Explanation {
             broken_rule: bug.map(|bug| bug.broken_rule()),
             given,

@@ -24,7 +24,7 @@ use show::Lines;
 /// Check the protocol exhaustively within bounds: all orders of events, with crashes and lost
 /// messages
 ///
-/// kraft check --list; kraft check replica; kraft check --mutate join-below-high-watermark. For the
+/// kraft check --guarantees; kraft check --list; kraft check replica; kraft check --mutate join-below-high-watermark. For the
 /// settings of your own topics, see 'kraft durability'. Without names, the output is a table of kraft's
 /// guarantees, after the models that have failed.
 ///
@@ -41,6 +41,12 @@ pub struct CheckArgs {
     /// List the families of models, or the models and bugs with the given names. JSON has all, with their bounds
     #[arg(long)]
     list: bool,
+    /// Print kraft's guarantees with their assumptions, and how to run the proofs. This explores nothing. JSON:
+    /// {guarantees: [{statement, proved, bounds, assumptions, function, file, families}], proofs_command}
+    #[arg(long, conflicts_with_all = [
+        "models", "list", "tier", "details", "states", "threads", "mutate", "report", "report_html", "replay", "explore"
+    ])]
+    guarantees: bool,
     /// The models to check: quick takes about six minutes on two cores, full up to an hour, deep
     /// many hours [default: quick, and all with --list]
     #[arg(long, value_enum)]
@@ -98,6 +104,11 @@ impl From<TierArg> for Tier {
 }
 
 pub fn run(args: &CheckArgs) -> Result<(), Failure> {
+    if args.guarantees {
+        return args
+            .output
+            .answer(&guarantees::Listing::of_all(), |_| guarantees::unexplored_text());
+    }
     if args.list {
         let bug = args.mutate.iter().filter(|name| *name != "all");
         let names = Vec::from_iter(args.models.iter().chain(bug).cloned());
@@ -288,6 +299,31 @@ mod tests {
         let failed = text(&jobs, usize::MAX, Lines::OfFailures);
         assert_eq!(verdict(&failed, "acks=all"), "FAILED");
         assert_eq!(verdict(&failed, "Compaction keeps"), "holds");
+    }
+
+    #[test]
+    fn the_guarantees_are_listed_with_the_way_to_their_proofs() {
+        let text = guarantees::unexplored_text();
+        for guarantee in kraft_check::GUARANTEES {
+            assert!(text.contains(guarantee.statement), "{text}");
+            assert!(text.contains(guarantee.assumptions), "{text}");
+        }
+        assert!(text.contains(".ci/run proofs"), "{text}");
+        let json = serde_json::to_value(guarantees::Listing::of_all()).expect("plain types");
+        assert_eq!(json["guarantees"][0]["proved"], true);
+        assert_eq!(json["proofs_command"], ".ci/run proofs");
+    }
+
+    #[test]
+    fn a_wrong_step_has_its_condition_in_the_verdict() {
+        let searches = mutations("successor-unflushed", &[]).expect("a model searches for the bug");
+        let jobs: Vec<_> = searches.into_iter().map(run::Job::from).collect();
+        let text = show::outcomes(&run::all(&jobs, 1, usize::MAX, Lines::OfAll));
+        assert!(
+            text.contains("VIOLATED: a step breaks the condition: a follower offers"),
+            "{text}"
+        );
+        assert!(text.contains("=> violated: a step breaks the condition: a follower"), "{text}");
     }
 
     #[test]

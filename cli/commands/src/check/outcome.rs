@@ -110,7 +110,11 @@ impl Outcome {
     /// The verdict in words.
     pub(super) fn verdict_text(&self) -> String {
         match (self.verdict, self.violated) {
-            (Verdict::Violated, Some(property)) => format!("VIOLATED: {property}"),
+            (Verdict::Violated, Some(property)) => {
+                let evidence =
+                    self.explanation.as_ref().map_or(&[][..], |explained| &explained.evidence);
+                format!("VIOLATED: {}", kraft_check::verdict(property, evidence))
+            }
             (Verdict::Violated, None) => "VIOLATED".to_owned(),
             (Verdict::Holds, _) => "holds".to_owned(),
             (Verdict::Unfinished, _) => "unfinished".to_owned(),

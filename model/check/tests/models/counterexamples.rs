@@ -38,3 +38,33 @@ fn each_model_says_what_it_is_about_and_what_it_checks() {
         assert!(!model.subject.invariants().is_empty(), "{}", model.name);
     }
 }
+
+#[test]
+fn the_verdict_on_a_wrong_step_names_its_condition() {
+    let mutations = kraft_check::mutations();
+    let bug = mutations.iter().find(|mutation| mutation.bug.name() == "successor-unflushed");
+    let found = bug.and_then(|bug| (bug.search)(&SearchLimits::default()).violation);
+    assert_eq!(
+        found.expect("the step is found").verdict,
+        "a step breaks the condition: a follower offers to lead only if those records are durable"
+    );
+}
+
+#[test]
+fn bounds_list_nothing_absent_and_count_one_in_the_singular() {
+    let models = kraft_check::models();
+    let bounds_of = |name| {
+        let model = models.iter().find(|model| model.name == name).expect("it is listed");
+        (model.subject.bounds)()
+    };
+    assert_eq!(
+        bounds_of("replica-transaction"),
+        "3 brokers, 1 partition, min.insync.replicas 2, 2 records, 3 leader epochs, 1 stop that loses nothing, \
+         1 resend, fetches at once, acknowledged from the page cache"
+    );
+    assert_eq!(
+        bounds_of("quorum-reconfig"),
+        "3 voters and 1 observer, 1 epoch, 1 timeout, 1 voter added, 1 voter removed; requests at once, \
+         responses in order, up to renaming"
+    );
+}

@@ -61,7 +61,7 @@ fn documented(model: &str, bounds: &str) -> Option<usize> {
 
 #[test]
 fn the_page_is_read() {
-    let bounds = "3 voters, 2 epochs, 1 records, 2 timeouts, 1 partitions; requests at once, \
+    let bounds = "3 voters, 2 epochs, 1 record, 2 timeouts, 1 partition; requests at once, \
                   responses in order, up to renaming";
     assert!(documented("quorum-prevote", bounds).is_some_and(|states| states > 10_000));
     assert_eq!(documented("quorum-prevote", "others"), None);
