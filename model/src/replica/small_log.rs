@@ -73,6 +73,8 @@ pub struct SmallLog {
     start: u8,
     flushed: u8,
     records: InlineVec<SmallRecord, CAPACITY>,
+    /// The epoch of the last record, while a later start has removed all of them. An [`EpochCache`] remembers it too.
+    deleted_epoch: Option<u8>,
 }
 
 impl SmallBatch {
@@ -134,6 +136,11 @@ impl SmallLog {
         self.flushed = self.end().0 as u8;
     }
 
+    fn push(&mut self, record: SmallRecord) {
+        self.records.push(record);
+        self.deleted_epoch = None;
+    }
+
     fn cut(&mut self, to: Offset) {
         let keep = (to.0 - i64::from(self.start)).max(0) as usize;
         self.records = self.records.iter().take(keep).copied().collect();
@@ -156,7 +163,8 @@ impl Log for SmallLog {
     }
 
     fn last_epoch(&self) -> i32 {
-        self.records.last().map_or(0, |record| i32::from(record.epoch))
+        let last = self.records.last().map(|record| record.epoch);
+        last.or(self.deleted_epoch).map_or(0, i32::from)
     }
 
     fn end_of_epoch(&self, epoch: i32) -> EpochEnd {
@@ -166,12 +174,15 @@ impl Log for SmallLog {
                 epoch: i32::from(self.records[last].epoch),
                 end: self.start().plus(last as i64 + 1),
             },
-            None => EpochEnd { epoch, end: self.start() },
+            None => {
+                let deleted = self.deleted_epoch.map_or(epoch, i32::from);
+                EpochEnd { epoch: deleted.min(epoch), end: self.start() }
+            }
         }
     }
 
     fn append(&mut self, batch: SmallBatch) {
-        batch.records.iter().for_each(|&record| self.records.push(record));
+        batch.records.iter().for_each(|&record| self.push(record));
     }
 
     fn truncate(&mut self, to: Offset) {
@@ -181,14 +192,14 @@ impl Log for SmallLog {
 
     fn restart_at(&mut self, start: Offset) {
         let start = start.0 as u8;
-        *self = SmallLog { start, flushed: start, records: InlineVec::new() };
+        *self = SmallLog { start, flushed: start, ..SmallLog::default() };
     }
 }
 
 impl DataLog for SmallLog {
     fn append_as_leader(&mut self, epoch: LeaderEpoch, batch: SmallBatch) {
         let epoch = epoch.0 as u8;
-        batch.records.iter().for_each(|&record| self.records.push(SmallRecord { epoch, ..record }));
+        batch.records.iter().for_each(|&record| self.push(SmallRecord { epoch, ..record }));
     }
 
     fn headers(batch: &SmallBatch) -> impl Iterator<Item = BatchHeader> + '_ {
@@ -207,7 +218,13 @@ impl DataLog for SmallLog {
 
     fn advance_start(&mut self, start: Offset) {
         let rest = self.read(start).records;
-        *self = SmallLog { start: start.0 as u8, records: rest, ..*self };
+        if let Some(last) = self.records.last()
+            && rest.is_empty()
+        {
+            self.deleted_epoch = Some(last.epoch);
+        }
+        self.start = start.0 as u8;
+        self.records = rest;
     }
 }
 
@@ -227,6 +244,9 @@ impl RecordedLog for SmallLog {
 
     fn epochs(&self) -> EpochCache {
         let mut epochs = EpochCache::default();
+        if let Some(epoch) = self.deleted_epoch {
+            epochs.note(epoch.into(), self.start());
+        }
         for header in SmallLog::headers(&self.read(self.start())) {
             epochs.note(header.epoch.0, header.base);
         }

@@ -2,6 +2,7 @@
 //! messages.
 
 mod crowds;
+mod epochs;
 mod first_batches;
 mod follower;
 mod isr;
