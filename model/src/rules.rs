@@ -118,6 +118,8 @@ bugs! {
     CommitOnNack = "commit-on-nack",
     /// Q8: a batch that the log already holds is appended without truncating the log first.
     TruncateThenAppend = "truncate-then-append",
+    /// Q8: a follower also removes its records of later epochs than the one that its leader names.
+    TruncateToLeadersEnd = "truncate-to-leaders-end",
     /// Q5, Q7: a majority is more than half.
     MajorityIsHalf = "majority-is-half",
     /// Q7: the leader counts only while it is a voter.
@@ -270,6 +272,8 @@ bugs! {
     ForgetRegistration = "forget-registration",
     /// I1: truncating the log also truncates the producer state.
     KeepProducerState = "keep-producer-state",
+    /// I1: a follower whose log begins again gets the producers of the deleted records from its leader.
+    RestartWithoutProducers = "restart-without-producers",
     /// I2: a duplicate is acknowledged only when the original is committed.
     DuplicateAboveHighWatermark = "duplicate-above-high-watermark",
     /// I2: a transactional batch is a duplicate only of a batch in its open transaction.
