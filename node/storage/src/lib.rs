@@ -61,7 +61,7 @@ mod view;
 pub use cleaner::{CleanJob, Cleaned, CleaningOrder};
 pub use directory::session::boot;
 pub use directory::{
-    LogDirectory, MetaProperties, depends_on_journal, format, format_as, format_voter, format_with,
+    LogDirectory, MetaProperties, format, format_as, format_voter, format_with,
     has_lost_nothing, is_intact, name_cluster, read_cluster_name, read_meta, restore_meta,
     set_quorum_epoch, write_empty_checkpoints,
 };
@@ -104,5 +104,5 @@ pub use state_files::level::{raise_level, read_level};
 pub use state_files::topic_file::read_topic;
 pub(crate) use state_files::truncation_notes::DeleteTruncationNotes;
 pub use view::{
-    BatchView, DataView, Depth, MetadataBatch, MetadataView, Stop, find_replica, read_noted_start,
+    BatchView, DataView, Depth, MetadataBatch, MetadataView, Stop, find_replica,
 };

@@ -96,7 +96,8 @@ fn is_true(
                 && high_watermark <= leader.high_watermark
                 && log_start == leader.start
         }
-        FetchOutcome::OutOfRange { log_start, end } => {
+        FetchOutcome::OutOfRange { log_start, end }
+        | FetchOutcome::OutOfRangeWithProducers { log_start, end, .. } => {
             log_start == leader.start && end == leader.end
         }
         FetchOutcome::Shorter(own) => {
@@ -121,10 +122,11 @@ pub(super) fn divergence_in<B>(
             Some(EpochEnd { epoch: asked_epoch, end: leader.kept.end })
         }
         FetchOutcome::Shorter(leader) => Some(leader.kept),
-        FetchOutcome::OutOfRange { end, .. } if end < position.offset => {
+        FetchOutcome::OutOfRange { end, .. } | FetchOutcome::OutOfRangeWithProducers { end, .. } if end < position.offset => {
             Some(EpochEnd { epoch: asked_epoch, end })
         }
         FetchOutcome::OutOfRange { .. }
+        | FetchOutcome::OutOfRangeWithProducers { .. }
         | FetchOutcome::Records { .. }
         | FetchOutcome::Refused(_) => None,
     }

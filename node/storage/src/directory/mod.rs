@@ -20,7 +20,7 @@ use self::session::{FLUSHED, SESSION, Session};
 use crate::disk::free_space::BALLAST;
 use crate::error::{Context, StorageError, is_disk_full};
 use crate::fs::{self, File, Mode};
-use crate::journal::{Journal, Replay};
+use crate::journal::Journal;
 use crate::metadata_log::METADATA_LOG;
 use crate::quorum::snapshot::Snapshots;
 use crate::quorum::voters::VoterNode;
@@ -275,20 +275,6 @@ fn killed_session(dir: &Path) -> Result<Option<Session>, StorageError> {
 pub fn has_lost_nothing(dir: &Path) -> Result<bool, StorageError> {
     let has_flushed_before_ack = session::read(dir, FLUSHED)?.is_some();
     Ok(LastProcess { is_intact: is_intact(dir)?, has_flushed_before_ack }.has_lost_nothing(Shipped))
-}
-
-/// Whether a power failure may have left acknowledged records only in the journal of `dir`. Does not lock the directory.
-///
-/// # Errors
-///
-/// I/O errors.
-pub fn depends_on_journal(dir: &Path) -> Result<bool, StorageError> {
-    if is_intact(dir)? || !has_lost_nothing(dir)? {
-        return Ok(false);
-    }
-    // A first start that is killed between its two session files looks like a power failure, and has journaled nothing.
-    let replay = Replay::read(dir)?;
-    Ok(replay.is_missing || replay.damage.is_some() || !replay.logs.is_empty())
 }
 
 /// A log directory that is locked by this process. Dropping this releases the lock.

@@ -19,7 +19,6 @@ pub use metadata::{MetadataBatch, MetadataView};
 use super::error::{Context, StorageError};
 use super::recovery::segment_base;
 use crate::fs;
-use crate::log::offset_note;
 use crate::state_files::topic_file::read_topic;
 use kraft_records::RecordBatch;
 
@@ -77,17 +76,6 @@ pub fn find_replica(
     let path = dir.join(format!("{name}-{partition}"));
     // There may still be a deleted topic's log with the same name.
     Ok((read_topic(&path)? == Some(topic)).then_some(path))
-}
-
-/// The start that the log in `dir` has noted (D6). The checkpoints may not have it yet.
-///
-/// # Errors
-///
-/// If the directory cannot be listed.
-pub fn read_noted_start(dir: &Path) -> Result<Option<Offset>, StorageError> {
-    let paths = fs::list(dir).context("list", dir)?;
-    let names = paths.iter().filter_map(|path| path.file_name()?.to_str());
-    Ok(names.filter_map(|name| offset_note::START.parse(name)).max())
 }
 
 /// The base offsets of the segments in `dir`, in order. Empty if the directory does not exist.
