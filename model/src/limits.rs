@@ -14,6 +14,12 @@ pub const LOWERED: usize = 2;
 pub enum Limit {
     /// [`MAX_RECORDS_PER_BATCH`]
     RecordsPerBatch,
+    /// [`MAX_ELECTIONS_PER_PASS`]
+    ElectionsPerPass,
+    /// [`MAX_AUTO_MOVES`]
+    AutoMoves,
+    /// [`MAX_QUOTA_ENTITIES`]
+    QuotaEntities,
 }
 
 impl Limit {
@@ -21,6 +27,9 @@ impl Limit {
     pub fn items(self) -> &'static str {
         match self {
             Limit::RecordsPerBatch => "records in a batch",
+            Limit::ElectionsPerPass => "elections in a pass",
+            Limit::AutoMoves => "moves at a time",
+            Limit::QuotaEntities => "entities with quotas",
         }
     }
 
@@ -31,6 +40,9 @@ impl Limit {
         }
         match self {
             Limit::RecordsPerBatch => MAX_RECORDS_PER_BATCH,
+            Limit::ElectionsPerPass => MAX_ELECTIONS_PER_PASS,
+            Limit::AutoMoves => MAX_AUTO_MOVES,
+            Limit::QuotaEntities => MAX_QUOTA_ENTITIES,
         }
     }
 
@@ -61,6 +73,9 @@ pub const MAX_REPLICAS: usize = 10;
 
 /// Records of one atomic batch of metadata (K1), and so the partitions that one request may create.
 pub const MAX_RECORDS_PER_BATCH: usize = 10_000;
+
+/// The elections that one event of a timer makes at most (P8), so that it does not delay other requests.
+pub const MAX_ELECTIONS_PER_PASS: usize = 1_000;
 
 /// The ACLs of a cluster, which every node has in memory: some 100,000.
 pub const MAX_ACLS_BYTES: usize = 20 * 1024 * 1024;

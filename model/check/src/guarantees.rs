@@ -44,7 +44,7 @@ pub const GUARANTEES: &[Guarantee] = &[
     Guarantee {
         statement: "A record acknowledged with acks=all is on every replica that can be elected.",
         basis: Basis::Proved,
-        assumptions: "fewer than min.insync.replicas brokers lose data, and they notice it; no unclean election; retention, compaction or a user has not deleted the record",
+        assumptions: "a broker notices that it has lost data; only eligible replicas are elected; damaged records are repaired; retention, compaction or a user has not deleted the record",
         function: "next_high_watermark",
         file: "replica/leader.rs",
         families: &["replica", "cluster"],
@@ -52,7 +52,7 @@ pub const GUARANTEES: &[Guarantee] = &[
     Guarantee {
         statement: "A replica with all acknowledged records remains eligible as the leader.",
         basis: Basis::Proved,
-        assumptions: "the same",
+        assumptions: "the same, and fewer than min.insync.replicas brokers lose data between two repairs",
         function: "update_elr",
         file: "metadata/partition/change.rs",
         families: &["controller", "cluster"],

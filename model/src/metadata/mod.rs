@@ -42,8 +42,8 @@ pub use crate::coordinator::RequestId;
 pub use balancing::{AutoMove, AutoMoves, BalancerSettings, MoveReason};
 pub use changes::Changes;
 pub use controller::{
-    Controller, ControllerDefaults, MAX_ELECTIONS_PER_PASS, MetadataService, ReportedEnd, Start,
-    check_topic_name, replace_process,
+    Controller, ControllerDefaults, MetadataService, ReportedEnd, Start, check_topic_name,
+    replace_process,
 };
 pub use departures::Departures;
 pub use event::{Effect, Effects, Event, Fenced, Notice, Timer};

@@ -61,9 +61,9 @@ mod view;
 pub use cleaner::{CleanJob, Cleaned, CleaningOrder};
 pub use directory::session::boot;
 pub use directory::{
-    LogDirectory, MetaProperties, format, format_as, format_voter, format_with,
-    has_lost_nothing, is_intact, name_cluster, read_cluster_name, read_meta, restore_meta,
-    set_quorum_epoch, write_empty_checkpoints,
+    LogDirectory, MetaProperties, format, format_as, format_voter, format_with, has_lost_nothing,
+    is_intact, name_cluster, read_cluster_name, read_meta, restore_meta, set_quorum_epoch,
+    write_empty_checkpoints,
 };
 pub(crate) use disk::dir_suffix::was_partition;
 pub use disk::dir_suffix::{DirSuffix, count_strays};
@@ -103,6 +103,4 @@ pub use state_files::durable::{read_if_there, replace_file, sync_parent};
 pub use state_files::level::{raise_level, read_level};
 pub use state_files::topic_file::read_topic;
 pub(crate) use state_files::truncation_notes::DeleteTruncationNotes;
-pub use view::{
-    BatchView, DataView, Depth, MetadataBatch, MetadataView, Stop, find_replica,
-};
+pub use view::{BatchView, DataView, Depth, MetadataBatch, MetadataView, Stop, find_replica};

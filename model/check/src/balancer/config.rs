@@ -3,6 +3,8 @@
 use super::bounds::{BalancerModel, Incident};
 use super::invariants::{BESIDE_OPERATOR, HEALS_AND_RELIEVES, LEADERLESS, NEW_IN_ELR};
 use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation};
+use kraft_model::limits::Limit;
+
 use Incident::{
     CancelAll, Delete, Die, Failover, Fill, Lag, Late, Reassign, ReassignAll, ReportWithout,
     Restart, Return, Switch, Unregister,
@@ -69,6 +71,17 @@ pub(super) const SINGLE: BalancerModel = BalancerModel {
     partitions: &[&[0], &[0], &[0, 1]],
     min_isr: 2,
     ..DISKS
+};
+
+/// A dead broker has more replicas than may move at a time.
+const QUEUED: BalancerModel = BalancerModel {
+    name: "balancer-queued",
+    rules: Mutated::SHIPPED.lowering(Limit::AutoMoves),
+    capacities: &[3; 3],
+    partitions: &[&[0, 1], &[0, 1], &[0, 1]],
+    incidents: &[Die(0), Failover],
+    most_incidents: 2,
+    ..PLAIN
 };
 
 /// Each kind of incident meets each other one.
@@ -172,6 +185,7 @@ pub(crate) fn configurations() -> Vec<Configuration> {
         configuration!(OPERATOR, Tier::Quick),
         configuration!(DISKS, Tier::Quick),
         configuration!(SINGLE, Tier::Quick),
+        configuration!(QUEUED, Tier::Quick),
         configuration!(TROUBLED, Tier::Quick),
         configuration!(SCARCE, Tier::Quick),
         configuration!(GROWING, Tier::Quick),

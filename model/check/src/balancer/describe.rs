@@ -19,9 +19,10 @@ impl Checked for BalancerModel {
         let BalancerModel { capacities, partitions, incidents, most_incidents, .. } = self;
         let given = if self.given.is_empty() { "" } else { ", after given ones" };
         format!(
-            "{} brokers, partitions on {partitions:?}, {most_incidents} of {} incidents{given}",
+            "{} brokers, partitions on {partitions:?}, {most_incidents} of {} incidents{given}{}",
             capacities.len(),
-            incidents.len()
+            incidents.len(),
+            crate::frame::lowered_limit(self.rules)
         )
     }
 

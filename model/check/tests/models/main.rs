@@ -6,6 +6,7 @@ mod counterexamples;
 mod documented;
 mod durability;
 mod first_steps;
+mod limits;
 mod renumbering;
 mod replay;
 mod traces;

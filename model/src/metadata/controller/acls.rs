@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::access::{Acl, AclFilter, CLUSTER, FilterIndex, ResourceType};
-use crate::limits::{MAX_ACLS_BYTES, MAX_DELETED_ACLS_BYTES, MAX_RECORDS_PER_BATCH};
+use crate::limits::{Limit, MAX_ACLS_BYTES, MAX_DELETED_ACLS_BYTES};
 use crate::metadata::{Image, Record, Refusal, Response};
 use crate::{ErrorCode, Rules};
 
@@ -20,7 +20,7 @@ impl<R: Rules> DecisionContext<R> {
             if image.acls.contains(acl) || new.contains(acl) {
                 return Ok(());
             }
-            check_room(&records, 1, MAX_RECORDS_PER_BATCH)?;
+            check_room(records.len() + 1, self.rules)?;
             bytes += acl.bytes();
             if bytes > MAX_ACLS_BYTES {
                 let message =
@@ -48,7 +48,7 @@ impl<R: Rules> DecisionContext<R> {
                     response_bytes.saturating_add(entry.bytes(on).saturating_mul(times));
             }
         }
-        if let Err(refusal) = check_deletion(deleted.len(), response_bytes) {
+        if let Err(refusal) = check_deletion(deleted.len(), response_bytes, self.rules) {
             return ControllerResult::none(Response::DeleteAcls(Err(refusal)));
         }
         let (mut records, mut selected) = (Vec::new(), vec![Vec::new(); filters.len()]);
@@ -63,11 +63,10 @@ impl<R: Rules> DecisionContext<R> {
     }
 }
 
-fn check_deletion(acls: usize, response_bytes: usize) -> Result<(), Refusal> {
-    let fault = if acls > MAX_RECORDS_PER_BATCH {
-        format!(
-            "The filters select {acls} ACLs, and one request can delete {MAX_RECORDS_PER_BATCH}."
-        )
+fn check_deletion(acls: usize, response_bytes: usize, rules: impl Rules) -> Result<(), Refusal> {
+    let fault = if Limit::RecordsPerBatch.is_exceeded(acls, rules) {
+        let most = Limit::RecordsPerBatch.value(rules);
+        format!("The filters select {acls} ACLs, and one request can delete {most}.")
     } else if response_bytes > MAX_DELETED_ACLS_BYTES {
         format!(
             "Several filters select the same ACLs, and the response would repeat them in more than \

@@ -13,10 +13,6 @@ use super::scope::{ControllerResult, DecisionContext};
 use super::service::Step;
 use super::suspicion::Suspicion;
 
-/// The number of elections that one event of a timer makes at most (P8), so that it does not delay
-/// other requests.
-pub const MAX_ELECTIONS_PER_PASS: usize = 1_000;
-
 /// Dropped when the controller loses the leadership (K2).
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Active {
@@ -109,13 +105,13 @@ impl Active {
         match timer {
             Timer::Session(broker) => self.session_expired(scope, broker, step),
             Timer::Balance => {
-                let records = scope.balance(step.latest(), MAX_ELECTIONS_PER_PASS);
+                let records = scope.balance(step.latest());
                 step.append(records);
                 step.set_timer(Timer::Balance);
             }
             Timer::UncleanSweep => {
                 self.log_ends.forget_past(step.latest());
-                let records = scope.sweep(step.latest(), MAX_ELECTIONS_PER_PASS);
+                let records = scope.sweep(step.latest());
                 step.append(records);
                 step.set_timer(Timer::UncleanSweep);
             }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::collect::CollectByInsert;
-use crate::limits::{MAX_CONFIGURED_GROUPS, MAX_EDITED_BYTES, MAX_RECORDS_PER_BATCH};
+use crate::limits::{MAX_CONFIGURED_GROUPS, MAX_EDITED_BYTES};
 use crate::metadata::config::{self, MIN_INSYNC_REPLICAS, MIN_ISR_OF_ONE_IS_CHOSEN};
 use crate::metadata::{
     ConfigChange, ConfigOp, ConfigRecord, Configs, Image, Record, Refusal, ResourceKind, Response,
@@ -12,10 +12,6 @@ use crate::{ErrorCode, NodeId, Rules};
 
 use super::scope::{ControllerResult, DecisionContext};
 use super::topics::{check_room, count_configured, repeated};
-
-/// The largest number of values that one request can change. The batch also needs room for a record
-/// that clears ELRs (P6).
-const MAX_VALUES: usize = MAX_RECORDS_PER_BATCH - 1;
 
 impl<R: Rules> DecisionContext<R> {
     /// All changes of a resource are made, or none.
@@ -34,7 +30,8 @@ impl<R: Rules> DecisionContext<R> {
                 refuse(ErrorCode::InvalidRequest, "Each resource must appear at most once.")
             } else {
                 alter(image, change, self.defaults.legacy_clients, &mut edited).and_then(|new| {
-                    check_room(&records, new.len(), MAX_VALUES)?;
+                    // The batch also needs room for a record that clears ELRs (P6).
+                    check_room(records.len() + new.len() + 1, self.rules)?;
                     count_configured(&new, &mut written)?;
                     records.extend(new);
                     Ok(())

@@ -36,7 +36,6 @@ mod topics;
 mod traced;
 mod users;
 
-pub use active::MAX_ELECTIONS_PER_PASS;
 pub use defaults::ControllerDefaults;
 pub use registration::replace_process;
 pub use reports::ReportedEnd;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::limits::MAX_RECORDS_PER_BATCH;
+use crate::limits::Limit;
 use crate::metadata::confirmation;
 use crate::metadata::partition::{
     Brokers, Cause, Election, Refused, alter, proof, reassign, refusal,
@@ -87,7 +87,7 @@ impl<R: Rules> DecisionContext<R> {
         for &id in asked.partitions.iter().flatten() {
             let result = if !seen.insert(id) {
                 Err(ErrorCode::InvalidRequest)
-            } else if records.len() == MAX_RECORDS_PER_BATCH {
+            } else if Limit::RecordsPerBatch.is_exceeded(records.len() + 1, self.rules) {
                 Err(ErrorCode::PolicyViolation)
             } else {
                 self.elect_one(brokers, id, asked.kind).map(|record| records.push(record))
@@ -98,7 +98,10 @@ impl<R: Rules> DecisionContext<R> {
             let all =
                 image.partitions().map(|(id, _)| (id, self.elect_one(brokers, id, asked.kind)));
             let needed = all.filter(|(_, result)| *result != Err(ErrorCode::ElectionNotNeeded));
-            for (id, result) in needed.take(MAX_RECORDS_PER_BATCH) {
+            for (id, result) in needed {
+                if Limit::RecordsPerBatch.is_exceeded(results.len() + 1, self.rules) {
+                    break;
+                }
                 results.push((id, result.map(|record| records.push(record))));
             }
         }
@@ -151,7 +154,7 @@ impl<R: Rules> DecisionContext<R> {
         let mut results = Vec::with_capacity(partitions.len());
         for asked in partitions {
             let result = if seen.insert(asked.id) {
-                check_room(&records, 1, MAX_RECORDS_PER_BATCH)
+                check_room(records.len() + 1, self.rules)
                     .and_then(|()| self.reassign_one(image, asked))
                     .map(|record| records.extend(record))
             } else {
@@ -188,22 +191,34 @@ impl<R: Rules> DecisionContext<R> {
         Ok(self.change(asked.id, partition, cause, policy, image))
     }
 
-    /// P8: elects the preferred replicas as leaders again, at most `limit` times.
-    pub fn balance(&self, image: &Image, limit: usize) -> Vec<Record> {
+    /// P8: elects the preferred replicas as leaders again.
+    pub fn balance(&self, image: &Image) -> Vec<Record> {
         let is_due = |partition: &Partition| {
             let preferred = partition.replicas.first();
             partition.leader.as_ref() != preferred
                 && preferred.is_some_and(|it| partition.isr.contains(it) && image.is_active(*it))
         };
         let cause = Cause::Elect(Election::Preferred);
-        self.change_all(image, image, &is_due, cause).take(limit).collect()
+        self.one_pass(self.change_all(image, image, &is_due, cause))
     }
 
     /// P8: elects a leader for each partition that has none and could have one. The election is
     /// unclean if the topic allows it.
-    pub fn sweep(&self, image: &Image, limit: usize) -> Vec<Record> {
+    pub fn sweep(&self, image: &Image) -> Vec<Record> {
         let is_due = |partition: &Partition| partition.leader.is_none();
         let cause = Cause::Elect(Election::Online);
-        self.change_all(image, image, &is_due, cause).take(limit).collect()
+        self.one_pass(self.change_all(image, image, &is_due, cause))
+    }
+
+    /// The first of these elections. The next event of their timer makes the others.
+    fn one_pass(&self, elections: impl Iterator<Item = Record>) -> Vec<Record> {
+        let mut records = Vec::new();
+        for election in elections {
+            if Limit::ElectionsPerPass.is_exceeded(records.len() + 1, self.rules) {
+                break;
+            }
+            records.push(election);
+        }
+        records
     }
 }

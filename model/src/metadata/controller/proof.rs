@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 
 use crate::inline::Nodes;
-use crate::metadata::partition::{Brokers, Policy};
 use crate::metadata::partition::proof::{Circumstances, check_change, check_registration};
+use crate::metadata::partition::{Brokers, Policy};
 use crate::metadata::{
     BrokerRegistration, ElectionType, Finding, Image, Inventory, Partition, Record, Request, Topic,
 };

@@ -1,6 +1,6 @@
 //! Setting and removing quotas (KIP-546).
 
-use crate::limits::{MAX_QUOTA_ENTITIES, MAX_RECORDS_PER_BATCH};
+use crate::limits::{Limit, MAX_QUOTA_ENTITIES};
 use crate::metadata::{Image, Record, Refusal, Response};
 use crate::quota::{QuotaChange, QuotaKind};
 use crate::{ErrorCode, Rules};
@@ -25,9 +25,9 @@ impl<R: Rules> DecisionContext<R> {
             if twice.contains(entity) {
                 return Err(invalid("The request names this entity twice".to_owned()));
             }
-            check_room(&records, rates.len(), MAX_RECORDS_PER_BATCH)?;
+            check_room(records.len() + rates.len(), self.rules)?;
             if !image.quotas.contains(entity) && rates.iter().any(|(_, rate)| rate.is_some()) {
-                if entities >= MAX_QUOTA_ENTITIES {
+                if Limit::QuotaEntities.is_exceeded(entities + 1, self.rules) {
                     let message =
                         "The cluster has no room for more quotas. A default can replace many.";
                     return Err(Refusal::new(ErrorCode::PolicyViolation, message));

@@ -5,8 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::collect::CollectByInsert;
 use crate::inline::Nodes;
 use crate::limits::{
-    MAX_CONFIGURED_BYTES, MAX_PARTITIONS_PER_TOPIC, MAX_RECORDS_PER_BATCH, MAX_REPLICAS,
-    MAX_TOPIC_NAME,
+    Limit, MAX_CONFIGURED_BYTES, MAX_PARTITIONS_PER_TOPIC, MAX_REPLICAS, MAX_TOPIC_NAME,
 };
 use crate::metadata::METADATA_TOPIC;
 use crate::metadata::config;
@@ -52,7 +51,7 @@ impl<R: Rules> DecisionContext<R> {
                 let size = 1 + topic.configs.len() + self.partitions_of(topic);
                 self.check_name(image, &created, &topic.name)
                     .and_then(|()| mirrors::check_new(topic))
-                    .and_then(|()| check_room(&records, size, MAX_RECORDS_PER_BATCH))
+                    .and_then(|()| check_room(records.len() + size, self.rules))
                     .and_then(|()| self.create_topic(image, id, topic, &mut placer))
                     .and_then(|(new, answer)| {
                         count_configured(&new, &mut written)?;
@@ -81,7 +80,7 @@ impl<R: Rules> DecisionContext<R> {
     /// because everything else takes time in proportion to them.
     fn has_too_many_partitions(&self, topics: &[NewTopic]) -> bool {
         let partitions = topics.iter().map(|topic| self.partitions_of(topic));
-        partitions.fold(0, usize::saturating_add) > MAX_RECORDS_PER_BATCH
+        Limit::RecordsPerBatch.is_exceeded(partitions.fold(0, usize::saturating_add), self.rules)
     }
 
     /// The number of partitions that a new topic will have.
@@ -155,7 +154,7 @@ impl<R: Rules> DecisionContext<R> {
                 if !deleted.insert(id) {
                     return refuse(ErrorCode::InvalidRequest, "The topic is in the request twice.");
                 }
-                check_room(&records, 1, MAX_RECORDS_PER_BATCH)?;
+                check_room(records.len() + 1, self.rules)?;
                 records.push(Record::RemoveTopic { id });
                 Ok((id, name.to_string()))
             });
@@ -229,7 +228,7 @@ impl<R: Rules> DecisionContext<R> {
             return refuse(ErrorCode::InvalidPartitions, message);
         }
         check_count(asked.total)?;
-        check_room(before, additional as usize, MAX_RECORDS_PER_BATCH)?;
+        check_room(before.len() + additional as usize, self.rules)?;
         let factor = topic
             .partitions
             .get(&0)
@@ -312,14 +311,14 @@ pub(super) fn repeated<T: Ord + Copy>(all: impl Iterator<Item = T>) -> BTreeSet<
     all.filter(|&item| !once.insert(item)).collect_by_insert()
 }
 
-/// Checks whether the batch has room for `more` records (K1). This comes before any other work for
-/// them.
-pub(super) fn check_room(records: &[Record], more: usize, room: usize) -> Result<(), Refusal> {
-    if records.len() + more <= room {
+/// Checks whether a batch has room for so many records (K1). This comes before any other work for them.
+#[track_caller]
+pub(super) fn check_room(records: usize, rules: impl Rules) -> Result<(), Refusal> {
+    if !Limit::RecordsPerBatch.is_exceeded(records, rules) {
         return Ok(());
     }
-    let message =
-        format!("The request asks for more than {room} changes at once. Send fewer of them");
+    let room = Limit::RecordsPerBatch.value(rules);
+    let message = format!("The request needs more than {room} changes at once. Send fewer of them");
     refuse(ErrorCode::PolicyViolation, message)
 }
 

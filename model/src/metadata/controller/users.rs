@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use crate::limits::{MAX_RECORDS_PER_BATCH, MAX_SALT, MAX_USER_NAME};
+use crate::limits::{MAX_SALT, MAX_USER_NAME};
 use crate::metadata::{AlterUsers, Image, Record, Refusal, Response, ScramCredential, UserChange};
 use crate::{ErrorCode, Rules};
 
@@ -12,9 +12,6 @@ use super::topics::check_room;
 
 /// Kafka's bounds: fewer make it easy to guess the password, more make a login slow.
 const ITERATIONS: RangeInclusive<i32> = 4_096..=16_384;
-
-/// The batch also needs room for [`Record::SaltSecret`].
-const MAX_CHANGES: usize = MAX_RECORDS_PER_BATCH - 1;
 
 impl<R: Rules> DecisionContext<R> {
     /// A request can have one change for each user.
@@ -25,7 +22,8 @@ impl<R: Rules> DecisionContext<R> {
         }
         let mut records = Vec::new();
         let results = users.into_iter().map(|(user, changes)| {
-            let result = check_room(&records, changes.len(), MAX_CHANGES)
+            // The batch also needs room for `Record::SaltSecret`.
+            let result = check_room(records.len() + changes.len() + 1, self.rules)
                 .and_then(|()| check_once(&changes))
                 .and_then(|()| changes.iter().try_for_each(|change| check(image, change)));
             if result.is_ok() {

@@ -122,7 +122,10 @@ pub(super) fn divergence_in<B>(
             Some(EpochEnd { epoch: asked_epoch, end: leader.kept.end })
         }
         FetchOutcome::Shorter(leader) => Some(leader.kept),
-        FetchOutcome::OutOfRange { end, .. } | FetchOutcome::OutOfRangeWithProducers { end, .. } if end < position.offset => {
+        FetchOutcome::OutOfRange { end, .. }
+        | FetchOutcome::OutOfRangeWithProducers { end, .. }
+            if end < position.offset =>
+        {
             Some(EpochEnd { epoch: asked_epoch, end })
         }
         FetchOutcome::OutOfRange { .. }

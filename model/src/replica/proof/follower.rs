@@ -83,14 +83,21 @@ impl Step<'_> {
     /// F1: whether the follower has dropped its log for one that is empty.
     pub(super) fn begins_again(&self) -> bool {
         let Input::Fetched(response) = &self.input else { return false };
-        let is_out_of_range = matches!(response.outcome, FetchOutcome::OutOfRange { .. } | FetchOutcome::OutOfRangeWithProducers { .. });
+        let is_out_of_range = matches!(
+            response.outcome,
+            FetchOutcome::OutOfRange { .. } | FetchOutcome::OutOfRangeWithProducers { .. }
+        );
         is_out_of_range && self.after.start != self.before.start
     }
 
     pub(super) fn begin_again(&self) {
         let Step { before, after, .. } = self;
         let Some(response) = self.used_response() else { return };
-        let (FetchOutcome::OutOfRange { log_start, end } | FetchOutcome::OutOfRangeWithProducers { log_start, end, .. }) = response.outcome else { return };
+        let (FetchOutcome::OutOfRange { log_start, end }
+        | FetchOutcome::OutOfRangeWithProducers { log_start, end, .. }) = response.outcome
+        else {
+            return;
+        };
         require(
             "a log begins again only at its leader's start",
             after.start == log_start && after.end == log_start,

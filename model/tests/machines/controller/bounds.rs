@@ -1,9 +1,9 @@
 //! K1, P6, P8: limits of what one event can write. A request is one atomic batch, and a timer does
 //! a limited amount of work.
 
-use kraft_model::limits::{MAX_CONFIG_VALUE, MAX_CONFIGURED_BYTES};
+use kraft_model::limits::{MAX_CONFIG_VALUE, MAX_CONFIGURED_BYTES, MAX_ELECTIONS_PER_PASS};
 use kraft_model::metadata::{
-    ConfigChange, Event, MAX_ELECTIONS_PER_PASS, NewTopic, Request, ResourceKind, Response, Timer,
+    ConfigChange, Event, NewTopic, Request, ResourceKind, Response, Timer,
 };
 use kraft_model::{ErrorCode, NodeId};
 

@@ -9,10 +9,11 @@ use kraft_model::ErrorCode::{
     UnknownTopicId, UnknownTopicOrPartition,
 };
 use kraft_model::inline::Nodes;
+use kraft_model::limits::MAX_ELECTIONS_PER_PASS;
 use kraft_model::limits::MAX_REPLICAS;
 use kraft_model::metadata::{
-    AlterAnswer, AlterPartition, ElectLeaders, ElectionType, Finding, IsrProposal,
-    MAX_ELECTIONS_PER_PASS, Partition, ReassignPartition, ReportLogs, Response,
+    AlterAnswer, AlterPartition, ElectLeaders, ElectionType, Finding, IsrProposal, Partition,
+    ReassignPartition, ReportLogs, Response,
 };
 use kraft_model::{BrokerEpoch, EpochEnd, NodeId, TopicPartition};
 

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use crate::balance::{Host, Placed, Planner, Standing};
 use crate::collect::{CollectByInsert, IndirectSort};
 use crate::inline::Nodes;
-use crate::limits::MAX_AUTO_MOVES;
+use crate::limits::Limit;
 use crate::metadata::controller::scope::DecisionContext;
 use crate::metadata::{
     AutoMove, AutoMoves, Image, LogSize, MoveReason, Partition, ReassignPartition, Record,
@@ -203,7 +203,7 @@ impl<R: Rules> Outlook<'_, R> {
     }
 
     fn may_begin(&self) -> bool {
-        self.moves.len() < MAX_AUTO_MOVES
+        !Limit::AutoMoves.is_exceeded(self.moves.len() + 1, self.round.scope.rules)
     }
 
     /// Whether a move of this replica would end, and do no harm. It need not be in sync itself: a full disk takes no records.
