@@ -117,6 +117,17 @@ pub(crate) fn create_atomically(
     fs::rename(&unfinished, dir).context("create", dir)
 }
 
+/// The topic and the partition in a directory's name, such as `orders-3`. `None` for the metadata
+/// log.
+pub(crate) fn topic_partition(name: &str) -> Option<(&str, i32)> {
+    let (topic, partition) = name.rsplit_once('-')?;
+    let is_number = !partition.is_empty() && partition.bytes().all(|byte| byte.is_ascii_digit());
+    if !is_number || topic.is_empty() || topic == METADATA_TOPIC {
+        return None;
+    }
+    Some((topic, partition.parse().ok()?))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -131,15 +142,4 @@ mod tests {
         assert!(made.is_err_and(|error| error.is_full()));
         assert_eq!(fs::list(home.path()).expect("a directory"), [dir]);
     }
-}
-
-/// The topic and the partition in a directory's name, such as `orders-3`. `None` for the metadata
-/// log.
-pub(crate) fn topic_partition(name: &str) -> Option<(&str, i32)> {
-    let (topic, partition) = name.rsplit_once('-')?;
-    let is_number = !partition.is_empty() && partition.bytes().all(|byte| byte.is_ascii_digit());
-    if !is_number || topic.is_empty() || topic == METADATA_TOPIC {
-        return None;
-    }
-    Some((topic, partition.parse().ok()?))
 }

@@ -87,7 +87,11 @@ impl Segments {
                 Err(error) if is_damage(&error) => false,
                 Err(error) => return Err(error),
             };
-            if !is_there && !(self.has_removed_records && self.is_only_shorter(base, next)?) {
+            if is_there {
+                continue;
+            }
+            let is_explained = self.has_removed_records && self.is_only_shorter(base, next)?;
+            if !is_explained {
                 return Ok(true);
             }
         }

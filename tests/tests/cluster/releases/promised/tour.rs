@@ -71,6 +71,7 @@ fn without_cluster(observer: &mut Observer) {
         "run --docker-api -- false",
         "run --docker-api -- ./missing",
     ]);
+    observer.run("check --guarantees");
     let models = observer.run("check --list");
     observer.note_names("model", &models);
 }
