@@ -1,6 +1,6 @@
 //! Setting and removing quotas (KIP-546).
 
-use crate::limits::{Limit, MAX_QUOTA_ENTITIES};
+use crate::limits::Limit;
 use crate::metadata::{Image, Record, Refusal, Response};
 use crate::quota::{QuotaChange, QuotaKind};
 use crate::{ErrorCode, Rules};
