@@ -79,26 +79,45 @@ fn configured(nth: usize, names: &[&str]) -> ConfigChange {
     }
 }
 
-/// Ten values for each of a thousand topics, but only nine for the last one: with the record that
-/// clears the ELRs they fill a batch exactly.
-#[test]
-fn a_configuration_change_leaves_room_for_the_record_that_clears_the_elrs() {
-    let mut cluster = brokers(2);
-    let topics = (0..=1_000).map(|nth| named(&format!("topic-{nth}"), 1, 2)).collect();
-    cluster.ask(Request::CreateTopics { topics, validate_only: false });
-    cluster.expire(2);
-    assert_eq!(elrs(&cluster), 1_001);
-
+/// Sets ten values for each of the first thousand topics, but only nine for the last one. They leave room for one record.
+fn configure_a_thousand(cluster: &mut Cluster, more: Option<ConfigChange>) -> Vec<Option<ErrorCode>> {
     let mut changes: Vec<_> = (0..999).map(|nth| configured(nth, &TEN_VALUES)).collect();
     changes.push(configured(999, &TEN_VALUES[..9]));
-    changes.push(configured(1_000, &TEN_VALUES[1..2]));
-    let before = cluster.batches.len();
+    changes.extend(more);
     let request = Request::AlterConfigs { changes, validate_only: false };
     let Response::AlterConfigs(results) = cluster.ask(request) else { panic!("another answer") };
-    assert!(results[..1_000].iter().all(|(_, _, it)| it.is_ok()));
-    let last = results[1_000].2.as_ref().map_err(|refusal| refusal.code);
-    assert_eq!(last, Err(ErrorCode::PolicyViolation));
-    assert_eq!((elrs(&cluster), &cluster.batches[before..]), (0, &[10_000][..]));
+    results.into_iter().map(|(_, _, result)| result.err().map(|refusal| refusal.code)).collect()
+}
+
+fn with_elrs(topics: usize) -> Cluster {
+    let mut cluster = brokers(2);
+    let topics = (0..topics).map(|nth| named(&format!("topic-{nth}"), 1, 2)).collect();
+    cluster.ask(Request::CreateTopics { topics, validate_only: false });
+    cluster.expire(2);
+    cluster.batches.clear();
+    cluster
+}
+
+#[test]
+fn a_configuration_change_leaves_room_for_the_record_that_clears_the_elrs() {
+    let mut cluster = with_elrs(1_000);
+    let one_more = ConfigChange {
+        kind: ResourceKind::Broker,
+        resource: String::new(),
+        ops: vec![("log.retention.ms".to_owned(), set("1"))],
+        replace: false,
+    };
+    let errors = configure_a_thousand(&mut cluster, Some(one_more));
+    assert_eq!(errors[..1_000], [None; 1_000]);
+    assert_eq!(errors[1_000], Some(ErrorCode::PolicyViolation));
+    assert_eq!((elrs(&cluster), &cluster.batches[..]), (0, &[10_000][..]));
+}
+
+#[test]
+fn a_configuration_change_is_refused_if_its_batch_cannot_spare_an_elr_that_still_counts() {
+    let mut cluster = with_elrs(1_001);
+    assert_eq!(configure_a_thousand(&mut cluster, None), [Some(ErrorCode::PolicyViolation); 1_000]);
+    assert_eq!((elrs(&cluster), cluster.batches.len()), (1_001, 0));
 }
 
 /// Each record repeats the name of its resource, so the batch could be much larger than the request.
