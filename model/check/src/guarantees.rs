@@ -68,7 +68,7 @@ pub const GUARANTEES: &[Guarantee] = &[
     Guarantee {
         statement: "An idempotent producer's records are stored once and in order.",
         basis: Basis::Bounded("3 brokers, 2 records, 3 leader epochs"),
-        assumptions: "the producer has at most 5 batches in flight, and its first one in a partition is not overtaken; it repeats a batch before producer.id.expiration.ms have passed and 9,800 other producers have written there; no power failure in the seconds after the batch is deleted",
+        assumptions: "the producer has at most 5 batches in flight, and its first one in a partition is not overtaken; it repeats a batch before producer.id.expiration.ms have passed and 9,800 other producers have written there",
         function: "check_sequence",
         file: "replica/producer_checks.rs",
         families: &["replica", "transactions"],

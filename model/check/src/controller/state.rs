@@ -13,7 +13,7 @@ use kraft_model::{
 use super::data::{BROKERS, Data, index, node};
 
 /// The largest number of partitions.
-pub(super) const PARTITIONS: usize = 2;
+pub(super) const PARTITIONS: usize = 3;
 
 /// The largest number of AlterPartition requests in flight, and of waiting responses.
 pub(super) const IN_FLIGHT: usize = 4;

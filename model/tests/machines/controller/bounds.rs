@@ -80,7 +80,10 @@ fn configured(nth: usize, names: &[&str]) -> ConfigChange {
 }
 
 /// Sets ten values for each of the first thousand topics, but only nine for the last one. They leave room for one record.
-fn configure_a_thousand(cluster: &mut Cluster, more: Option<ConfigChange>) -> Vec<Option<ErrorCode>> {
+fn configure_a_thousand(
+    cluster: &mut Cluster,
+    more: Option<ConfigChange>,
+) -> Vec<Option<ErrorCode>> {
     let mut changes: Vec<_> = (0..999).map(|nth| configured(nth, &TEN_VALUES)).collect();
     changes.push(configured(999, &TEN_VALUES[..9]));
     changes.extend(more);

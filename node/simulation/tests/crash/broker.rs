@@ -40,6 +40,12 @@ impl Judged for Promises {
             first_start()?;
         }
         let mut process = Process::start()?;
+        if is_unnoticed(&process, crash) && process.logs.values().any(|found| found.log.has_holes())
+        {
+            // D9: the broker reports them, and asks the other replicas.
+            process.register(BrokerEpoch(9))?;
+            return process.checkpoint();
+        }
         self.check(&process, crash)?;
         let snapshots = Snapshots::new(&Path::new(HOME).join(METADATA_LOG));
         if snapshots.list()?.is_empty() {
@@ -84,8 +90,7 @@ impl Promises {
 
     pub fn check(&self, process: &Process, crash: Crash) -> Result<(), Failure> {
         let (is_killed, intact) = (crash == Crash::Kill, process.intact());
-        // If no record of the journal is missing, what else the cache has taken cannot be told from damage.
-        let is_unnoticed = matches!(crash, Crash::LostCache(_)) && intact.is_some();
+        let is_unnoticed = is_unnoticed(process, crash);
         if process.has_damage && !is_unnoticed {
             return Err("a crash is taken for damage".into());
         }
@@ -103,6 +108,11 @@ impl Promises {
             None => Ok(()),
         }
     }
+}
+
+/// If no record of the journal is missing, what else a disk has lost with its cache cannot be told from damage.
+fn is_unnoticed(process: &Process, crash: Crash) -> bool {
+    matches!(crash, Crash::LostCache(_)) && process.intact().is_some()
 }
 
 fn check_log(

@@ -105,6 +105,21 @@ fn records_that_a_start_has_flushed_survive_a_power_failure() {
     assert_eq!(Process::start().unwrap().logs.get(&T).map(|found| found.log.end().0), Some(1));
 }
 
+/// I1: their producer may still repeat a batch.
+#[test]
+fn the_producers_of_deleted_records_survive_a_power_failure() {
+    let mut witness = Witness::running(Missing::Nothing);
+    witness.use_journal();
+    witness.create(T);
+    (0..6).for_each(|_| witness.append(T, 1, 400));
+    witness.flush(T, |_| {});
+    witness.advance_start(T, 6);
+    Disk::insert(Crash::PowerFailure(0).apply(&witness.history.disk.state()));
+    let process = Process::start().unwrap();
+    assert_eq!(process.logs[&T].log.start().0, 6);
+    assert_eq!(process.logs[&T].producers.entries().count(), 1);
+}
+
 /// Other threads may do anything between two file operations of a job.
 #[test]
 fn jobs_in_pieces_break_no_promise() {

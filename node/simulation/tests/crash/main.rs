@@ -79,6 +79,8 @@ const NEEDLESS: &[&str] = &[
     "cleaner/output.rs: Ok(index) => index.sync_all()?,, the file",
     // Without this one, damage to the last frames of the journal would go unnoticed: see `journal`.
     "journal/file.rs: self.file.sync_all().map_err(|source| self.unflushed(source)), the file",
+    // The stories promise only records. `faults::the_producers_of_deleted_records_survive_a_power_failure` needs this one.
+    "log/producers/first_snapshot.rs: snapshot.sync_data().map_err(|source| StorageError::Flush { path, source }), the file",
 ];
 
 #[test]

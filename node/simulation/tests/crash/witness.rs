@@ -189,10 +189,10 @@ impl Witness {
             });
         });
         self.log(id).advance_start(Offset(start));
+        self.settle(id);
         if self.config.flushes_before_ack {
             self.of(id, |log| log.least_start = start);
         }
-        self.settle(id);
     }
 
     /// Deletes committed records that are old enough.

@@ -71,8 +71,16 @@ impl OffsetNote {
 
 impl SegmentedLog {
     pub(crate) fn note_start(&mut self, start: Option<Offset>) {
-        // A full disk is a reason to delete records. The checkpoints still get the new start.
         if !self.change_note(START, self.noted_start, start) {
+            // D6: the checkpoints get the new start only seconds later, and its confirmation must outlast a crash.
+            if self.config.flushes_before_ack {
+                let source = io::ErrorKind::StorageFull.into();
+                self.fail(StorageError::Io {
+                    operation: "note the start in",
+                    path: self.dir(),
+                    source,
+                });
+            }
             return;
         }
         self.noted_start = start;

@@ -28,15 +28,17 @@ struct Segments {
     files: LogFiles,
     /// In order.
     bases: Vec<Offset>,
-    /// The process may have been killed after it had removed records on purpose, and before the journal had that change.
-    has_removed_records: bool,
+    /// The process may have been killed after a truncation, and before the journal had that change.
+    was_truncated: bool,
+    /// The process was killed while a compacted segment replaced others.
+    is_swapping: bool,
 }
 
 /// Whether the log in `dir` lacks any of the `journaled` batches in a way that no kill explains.
 pub(crate) fn has_lost_cache(dir: &Path, journaled: &[Appended]) -> io::Result<bool> {
     let segments = Segments::list(dir)?;
     if segments.bases.is_empty() {
-        return Ok(!journaled.is_empty() && !segments.has_removed_records);
+        return Ok(!journaled.is_empty() && !segments.was_truncated && !segments.is_swapping);
     }
     for run in runs(journaled) {
         if segments.lack(run)? {
@@ -61,16 +63,17 @@ fn runs(journaled: &[Appended]) -> Vec<Range<Offset>> {
 impl Segments {
     fn list(dir: &Path) -> io::Result<Segments> {
         let mut bases = Vec::new();
-        let mut has_removed_records = false;
+        let mut was_truncated = false;
+        let mut is_swapping = false;
         for path in fs::list(dir)? {
             let Some(name) = path.file_name().and_then(|name| name.to_str()) else { continue };
             bases.extend(segment_base(name));
-            has_removed_records |= TruncationNote::parse(name).is_some();
-            has_removed_records |= Swap::parse(name).is_some();
+            was_truncated |= TruncationNote::parse(name).is_some();
+            is_swapping |= Swap::parse(name).is_some();
         }
         bases.sort_unstable();
         let files = LogFiles::new(LogPath::new(dir), OpenFiles::new(OPEN_FILES));
-        Ok(Segments { files, bases, has_removed_records })
+        Ok(Segments { files, bases, was_truncated, is_swapping })
     }
 
     /// The records below the first segment are deleted, and so are not lacking.
@@ -87,11 +90,7 @@ impl Segments {
                 Err(error) if is_damage(&error) => false,
                 Err(error) => return Err(error),
             };
-            if is_there {
-                continue;
-            }
-            let is_explained = self.has_removed_records && self.is_only_shorter(base, next)?;
-            if !is_explained {
+            if !is_there && !self.is_short_on_purpose(base, next)? {
                 return Ok(true);
             }
         }
@@ -111,8 +110,13 @@ impl Segments {
         Ok(())
     }
 
-    /// Whether a segment has only valid batches, but for a last write that a kill has interrupted.
-    fn is_only_shorter(&self, base: Offset, next: Option<Offset>) -> io::Result<bool> {
+    /// Whether a kill explains that the segment ends too early. It must have only valid batches, but for an interrupted write.
+    fn is_short_on_purpose(&self, base: Offset, next: Option<Offset>) -> io::Result<bool> {
+        // A truncation removes the later segments first.
+        let may_be_short = self.is_swapping || self.was_truncated && next.is_none();
+        if !may_be_short {
+            return Ok(false);
+        }
         let file = self.files.open(FileKind::Log, base)?;
         let scan = scan_below(&file, ScanStart::of_segment(base), next, |_, _| {})?;
         Ok(scan.verdict == Verdict::Whole || resume::is_last_write(&file, &scan)?)

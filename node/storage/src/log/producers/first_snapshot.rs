@@ -1,6 +1,7 @@
 //! I1: the snapshot at the base of a log's first segment. It is all that remains of the producers of deleted records.
 //!
-//! So it is written before those records go, and unlike other snapshots it is synced: by the next flush job.
+//! So it is written before those records go, and unlike other snapshots it is synced: at once if the log must outlast a power
+//! failure, and otherwise by the next flush job.
 
 use std::io;
 use std::path::PathBuf;
@@ -23,7 +24,7 @@ impl SegmentedLog {
         let (covered, stored) = snapshots::latest_snapshot(&self.home.place, base);
         if covered == base {
             if !stored.is_empty() {
-                self.unsynced_snapshot = Some(base);
+                self.sync_first_snapshot(base);
             }
             return;
         }
@@ -48,10 +49,28 @@ impl SegmentedLog {
         let name = snapshots::snapshot_name(base);
         let content = snapshots::encode(producers);
         match place.within(|dir| fs::write(dir.join(&name), &content)) {
-            Ok(()) => self.unsynced_snapshot = Some(base),
+            Ok(()) => self.sync_first_snapshot(base),
             Err(error) => {
                 tracing::warn!(log = %self.dir().display(), %error, "the producers of deleted records will not outlast this process");
             }
+        }
+    }
+
+    /// The removal of the records reaches the disk after the file's name.
+    fn sync_first_snapshot(&mut self, base: Offset) {
+        self.unsynced_snapshot = Some(base);
+        if !self.config.flushes_before_ack {
+            return;
+        }
+        let synced = match self.take_unsynced_snapshot() {
+            Some(Ok((path, snapshot))) => {
+                snapshot.sync_data().map_err(|source| StorageError::Flush { path, source })
+            }
+            Some(Err(error)) => Err(error),
+            None => Ok(()),
+        };
+        if let Err(error) = synced {
+            self.fail(error);
         }
     }
 
