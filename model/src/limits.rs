@@ -1,10 +1,6 @@
 //! Bounds of the protocol's own collections, each with its reason. The node's bounds on frames,
 //! queues and connections are in `kraft-node`'s `limits.rs`.
 
-use std::panic::Location;
-
-use crate::Rules;
-
 /// What a model makes of a [`Limit`] that it lowers.
 pub const LOWERED: usize = 2;
 
@@ -33,28 +29,15 @@ impl Limit {
         }
     }
 
+    /// Its value in a node.
     #[inline]
-    pub fn value(self, rules: impl Rules) -> usize {
-        if rules.lowers(self) {
-            return LOWERED;
-        }
+    pub(crate) fn shipped(self) -> usize {
         match self {
             Limit::RecordsPerBatch => MAX_RECORDS_PER_BATCH,
             Limit::ElectionsPerPass => MAX_ELECTIONS_PER_PASS,
             Limit::AutoMoves => MAX_AUTO_MOVES,
             Limit::QuotaEntities => MAX_QUOTA_ENTITIES,
         }
-    }
-
-    /// Each call is a branch that some model must reach.
-    #[inline]
-    #[track_caller]
-    pub fn is_exceeded(self, count: usize, rules: impl Rules) -> bool {
-        let is_exceeded = count > self.value(rules);
-        if is_exceeded {
-            rules.note_exceeded(Location::caller());
-        }
-        is_exceeded
     }
 }
 

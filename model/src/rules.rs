@@ -11,7 +11,7 @@ use std::panic::Location;
 #[cfg(feature = "inject")]
 use std::sync::atomic::{AtomicU16, Ordering::Relaxed};
 
-use crate::limits::Limit;
+use crate::limits::{LOWERED, Limit};
 
 /// Which bugs a machine has.
 pub trait Rules: Copy + Eq + Hash + Debug + Default + 'static {
@@ -25,7 +25,7 @@ pub trait Rules: Copy + Eq + Hash + Debug + Default + 'static {
         true
     }
 
-    /// Whether this limit is [`LOWERED`](crate::limits::LOWERED).
+    /// Whether this limit is [`LOWERED`].
     #[inline(always)]
     fn lowers(self, _: Limit) -> bool {
         false
@@ -39,6 +39,24 @@ pub trait Rules: Copy + Eq + Hash + Debug + Default + 'static {
     #[inline]
     fn checks_steps(self) -> bool {
         crate::proof::checks_shipped_steps()
+    }
+}
+
+impl Limit {
+    #[inline]
+    pub fn value(self, rules: impl Rules) -> usize {
+        if rules.lowers(self) { LOWERED } else { self.shipped() }
+    }
+
+    /// Each call is a branch that some model must reach.
+    #[inline]
+    #[track_caller]
+    pub fn is_exceeded(self, count: usize, rules: impl Rules) -> bool {
+        let is_exceeded = count > self.value(rules);
+        if is_exceeded {
+            rules.note_exceeded(Location::caller());
+        }
+        is_exceeded
     }
 }
 

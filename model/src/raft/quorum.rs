@@ -1,6 +1,5 @@
 //! The machine: its state, what it does after a restart, and which function handles which event.
 
-use super::proof::{Restart, State};
 use super::role::{Contact, FetchState, Follower, Leader, Role};
 use super::voters::{VoterSet, position, same_voter};
 use super::{Effect, Effects, ElectionDelay, Event, Gate, Message, RaftLog, StoredState, Timer};
@@ -75,16 +74,8 @@ impl<L: RaftLog> Io<'_, L> {
 }
 
 impl<R: Rules> Quorum<R> {
-    /// The node after a restart, with the state that it had stored (Q2). The first event must be
-    /// [`Event::Started`].
-    ///
-    /// `voters` are those of a static quorum, and empty in a dynamic one; voters in the log take
-    /// precedence. A static voter has directory zero, and matches its node id with any directory. A
-    /// node that is not among the voters is an observer.
-    ///
-    /// # Panics
-    /// With more than [`MAX_VOTERS`] voters, which the configuration refuses.
-    pub fn new(
+    /// [`Quorum::new`] without the check against the proof.
+    pub(super) fn from_disk(
         rules: R,
         me: ReplicaKey,
         voters: &[ReplicaKey],
@@ -113,9 +104,6 @@ impl<R: Rules> Quorum<R> {
             quorum.connected.insert(mine);
         }
         quorum.restart(stored, Epoch(log.last_epoch()));
-        if rules.checks_steps() {
-            Restart { stored, node: State::of(&quorum, log) }.check();
-        }
         quorum
     }
 

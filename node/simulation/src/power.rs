@@ -67,8 +67,9 @@ pub(crate) fn open(disk: State, config: &NodeConfig) -> Result<Found, String> {
 }
 
 fn open_logs(config: &NodeConfig) -> Result<Found, Box<dyn Error>> {
-    let identity = Identity::open(config)?;
+    let mut identity = Identity::open(config)?;
     identity.data().iter().try_for_each(LogDirectory::begin)?;
+    identity.notice_lost_caches()?;
     let directories = identity.data().iter().map(DirectoryState::from).collect();
     // Nothing is left to do for other threads, because this process ends here.
     let manager = LogManager::new(directories, OPEN_FILES, drop)?;

@@ -124,6 +124,11 @@ impl Identity {
         &self.directories[..self.log_dirs]
     }
 
+    /// Call this before the logs are opened ([`LogDirectory::notice_lost_cache`]).
+    pub fn notice_lost_caches(&mut self) -> Result<(), StorageError> {
+        self.directories[..self.log_dirs].iter_mut().try_for_each(LogDirectory::notice_lost_cache)
+    }
+
     pub(crate) fn data_ids(&self) -> Vec<DirectoryId> {
         self.data().iter().map(|directory| directory.properties.directory).collect()
     }

@@ -79,6 +79,7 @@ pub(super) async fn start_broker(
     for (number, worker) in workers.iter().enumerate() {
         threads.watch(format!("worker {number}"), worker.arbiter.clone());
     }
+    let identity = notice_lost_caches(identity).await?;
     // Reports of the shards and the lifecycle wait in the mailbox until the supervisor runs.
     let context: Context<BrokerSupervisor> = Context::new();
     let outside = Dependencies {
@@ -251,6 +252,14 @@ fn start_coordinators(
     let mut routes = CoordinatorRoutes::default();
     routes.add(groups);
     Ok((routes, transactions))
+}
+
+/// This reads the logs, so it has a thread of its own.
+async fn notice_lost_caches(mut identity: Identity) -> Result<Identity, NodeError> {
+    let compare = move || identity.notice_lost_caches().map(|()| identity);
+    let compared = kraft_platform::spawn_blocking(compare).await;
+    let compared = compared.map_err(|error| NodeError::Fatal(error.to_string()))?;
+    compared.map_err(|error| NodeError::Identity(error.into()))
 }
 
 /// L6: the earlier process whose registration must be completed first. Without one, this process is stored as the one that

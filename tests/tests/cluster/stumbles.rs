@@ -183,7 +183,12 @@ fn the_logs_of_all_nodes_are_one_story() {
     let local = shared();
     let story = text(&local.run(&["logs", "--since", "1h"]));
     let times: Vec<&str> = story.lines().map(|line| &line[..12]).collect();
-    assert!(times.is_sorted(), "{story}");
+    let is_midnight =
+        |before: &str, after: &str| before.starts_with("23") && after.starts_with("00");
+    assert!(
+        times.is_sorted_by(|before, after| before <= after || is_midnight(before, after)),
+        "{story}"
+    );
     assert!((1..=3).all(|node| story.contains(&format!(" {node} | "))), "{story}");
 }
 

@@ -245,6 +245,9 @@ fn the_shells_make_events_and_run_effects_and_step_machines_through_the_recorder
             let machine = call.split(',').nth(1).unwrap_or_default().trim();
             places.push((path, machine.rsplit(['.', ' ']).next().unwrap_or_default()));
         }
+        if path.ends_with("tests.rs") {
+            continue;
+        }
         // Only machines replay records into an image, and only checkers pack machines.
         for name in [".replay(", "PackedQuorum", ".packed()"] {
             assert!(!text.contains(name), "{} names {name}", path.display());

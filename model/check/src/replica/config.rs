@@ -4,7 +4,6 @@ use crate::{Configuration, Mutated, Mutation, Tier, configuration, mutation, ste
 use kraft_model::LeaderEpoch;
 
 use super::shell::ShellBudget;
-use super::shell::config::DELETED_RETRY;
 use super::state::Budget;
 use super::{Action, RESIGNS, Witness};
 
@@ -251,7 +250,6 @@ pub(super) fn mutations() -> Vec<Mutation> {
         mutation!(KeepFollowerState, small(3, 2, 1)),
         mutation!(SkipSequenceCheck, PRODUCER),
         mutation!(KeepProducerState, PRODUCER),
-        mutation!(RestartWithoutProducers, DELETED_RETRY),
         mutation!(DuplicateAboveHighWatermark, PRODUCER),
         mutation!(StableBeforeCommit, TRANSACTION),
         mutation!(StableIsInclusive, TRANSACTION),

@@ -78,7 +78,7 @@ pub fn configurations() -> Vec<crate::Configuration> {
 
 /// Known bugs, each with a configuration that must find it.
 pub fn mutations() -> Vec<crate::Mutation> {
-    [config::mutations(), unlimited::mutations()].concat()
+    [config::mutations(), shell::config::mutations(), unlimited::mutations()].concat()
 }
 
 fn properties(model: &ReplicaModel) -> Vec<Property<ReplicaModel>> {

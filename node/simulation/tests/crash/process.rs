@@ -86,8 +86,9 @@ impl Process {
         // A story says what it flushes.
         let node =
             NodeConfig::on_loopback(NodeId(1), Path::new(HOME), &[("log.flush", "page-cache")])?;
-        let identity = Identity::open(&node)?;
+        let mut identity = Identity::open(&node)?;
         identity.data().iter().try_for_each(LogDirectory::begin)?;
+        identity.notice_lost_caches()?;
         let directories = identity.data().iter().map(DirectoryState::from).collect();
         let manager =
             LogManager::new(directories, OPEN_FILES, later)?.with_journal_bytes(JOURNAL_BYTES);

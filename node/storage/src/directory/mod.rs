@@ -255,16 +255,10 @@ pub fn read_meta(dir: &Path) -> Result<MetaProperties, StorageError> {
 /// I/O errors.
 pub fn is_intact(dir: &Path) -> Result<bool, StorageError> {
     let marker = dir.join(CLEAN_SHUTDOWN);
-    Ok(fs::exists(&marker).context("look for", &marker)? || killed_session(dir)?.is_some())
-}
-
-/// The session of a process that has not stopped in an orderly way, if the page cache has outlasted it.
-fn killed_session(dir: &Path) -> Result<Option<Session>, StorageError> {
-    let session = session::read(dir, SESSION)?;
-    if session.is_some() && lost_cache::has_lost_cache(dir)? {
-        return Ok(None);
+    if fs::exists(&marker).context("look for", &marker)? {
+        return Ok(true);
     }
-    Ok(session)
+    Ok(session::read(dir, SESSION)?.is_some() && !lost_cache::has_lost_cache(dir)?)
 }
 
 /// Whether the next process in `dir` can report that no acknowledged record is lost (L6). Does not lock the directory.
@@ -314,24 +308,56 @@ impl LogDirectory {
             .and_then(|bytes| String::from_utf8(bytes).ok()?.trim().parse().ok().map(BrokerEpoch));
         let intact = match clean_stop {
             Some(epoch) => Some(Session::from(epoch)),
-            None => killed_session(dir)?,
+            None => session::read(dir, SESSION)?,
         };
-        let flushed = session::read(dir, FLUSHED)?;
+        let mut directory = LogDirectory {
+            path: dir.to_owned(),
+            properties,
+            clean_stop,
+            intact: None,
+            previous_epoch: None,
+            unfinished: None,
+            flushes_before_ack: false,
+            _lock: lock,
+        };
+        directory.set_last_process(intact)?;
+        Ok(directory)
+    }
+
+    /// `intact` is the session of the last process, if all its data is still there.
+    fn set_last_process(&mut self, intact: Option<Session>) -> Result<(), StorageError> {
+        let flushed = session::read(&self.path, FLUSHED)?;
         let last =
             LastProcess { is_intact: intact.is_some(), has_flushed_before_ack: flushed.is_some() };
         // A disk that has lost its cache may show the session of an earlier process, because that file is not synced.
         let latest = [flushed, intact].into_iter().flatten().max_by_key(|session| session.epoch);
         let session = latest.filter(|_| last.has_lost_nothing(Shipped));
-        Ok(LogDirectory {
-            path: dir.to_owned(),
-            properties,
-            clean_stop,
-            intact: intact.map(|session| session.epoch),
-            previous_epoch: session.map(|session| session.epoch),
-            unfinished: session.and_then(|session| session.registering),
-            flushes_before_ack: false,
-            _lock: lock,
-        })
+        self.intact = intact.map(|session| session.epoch);
+        self.previous_epoch = session.map(|session| session.epoch);
+        self.unfinished = session.and_then(|session| session.registering);
+        Ok(())
+    }
+
+    /// After a kill, compares the logs with the journal. If they lack what it has, this start is one after a power failure.
+    /// Call this before the logs are opened. It is apart from [`LogDirectory::open`] because it reads them, for which the
+    /// node's controller must not wait.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors.
+    pub fn notice_lost_cache(&mut self) -> Result<(), StorageError> {
+        let was_killed = self.clean_stop.is_none() && self.intact.is_some();
+        if !was_killed || !lost_cache::has_lost_cache(&self.path)? {
+            return Ok(());
+        }
+        tracing::warn!(
+            directory = %self.path.display(),
+            "the logs lack records that the journal has, so the disk has lost its cache; this start is one \
+             after a power failure"
+        );
+        // The replay removes the evidence.
+        session::forget(&self.path, SESSION)?;
+        self.set_last_process(None)
     }
 
     pub fn path(&self) -> &Path {
@@ -350,15 +376,6 @@ impl LogDirectory {
             // The last process may have been of a release without a journal, and a missing one would now count as lost.
             Journal::prepare(&self.path)?;
             self.registered(epoch)?;
-        }
-        if self.intact.is_none() && session::read(&self.path, SESSION)?.is_some() {
-            tracing::warn!(
-                directory = %self.path.display(),
-                "the logs lack records that the journal has, so the disk has lost its cache; this start is one \
-                 after a power failure"
-            );
-            // The replay removes the evidence.
-            session::forget(&self.path, SESSION)?;
         }
         let marker = self.path.join(CLEAN_SHUTDOWN);
         if fs::exists(&marker).context("look for", &marker)? {

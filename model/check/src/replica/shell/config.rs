@@ -8,7 +8,7 @@ use super::ShellBudget;
 use crate::replica::config::small;
 use crate::replica::controller::BROKERS;
 use crate::replica::{Action, Budget, ReplicaModel, State, Witness, diverges};
-use crate::{Configuration, Tier, configuration};
+use crate::{Configuration, Mutation, Tier, configuration, mutation};
 
 const NOTHING: ShellBudget = ShellBudget {
     weak_appends: 0,
@@ -112,4 +112,8 @@ pub(crate) fn configurations() -> Vec<Configuration> {
         configuration!(DELETIONS, Tier::Quick),
         configuration!(DELETED_RETRY, Tier::Quick),
     ]
+}
+
+pub(crate) fn mutations() -> Vec<Mutation> {
+    vec![mutation!(RestartWithoutProducers, DELETED_RETRY)]
 }
