@@ -142,7 +142,7 @@ fn a_coordinator_that_cannot_load_its_partition_is_reported() {
     for group in ["first", "second", "third"] {
         kafka.run(&format!("groups reset-offsets {group} --topic t --to-earliest --create"));
     }
-    kafka.while_down(1, || kafka.flip(1, "__consumer_offsets-0", 1, IN_RECORDS));
+    kafka.restart_with_damage(1, "__consumer_offsets-0");
     let found = problem(&kafka, "coordinator-stuck", "kraft_partitions_unloadable");
     assert_eq!(found["partitions"], json!(["__consumer_offsets/0"]));
     kafka.run(command(&problem(&kafka, "damaged-everywhere", "kraft_partitions_damaged")));

@@ -10,6 +10,7 @@ use kraft_tests::producer::{Producer, batch};
 use kraft_tests::wire::{self, Connection, PRODUCE_VERSION};
 use kraft_tests::{Cluster, Layout, eventually};
 
+use crate::damage::files::remove_journal;
 use crate::damage::operator::Operator;
 
 const PAGE_CACHE: &str = "--set log.flush=page-cache";
@@ -103,15 +104,13 @@ fn health_names_a_lost_journal_only_if_no_other_replica_has_its_records() {
     // With a checkpoint, the brokers would know which records are lost.
     let interval = "--set replica.high.watermark.checkpoint.interval.ms=3600000";
     let kafka = Operator::up(&format!("--combined 3 --topic t:1 {interval}"));
+    // The ledger would tell them, too.
+    fs::remove_dir_all(kafka.0.cluster_dir().join("acknowledged")).expect("it exists");
     let lose_journals = |nodes: &[i32]| {
         produce(&kafka, "t", 10);
-        // The ledger would tell them, too.
         kafka.run("kill 1 2 3 --power-failure --stay-down");
-        fs::remove_dir_all(kafka.0.cluster_dir().join("acknowledged")).expect("it exists");
         for node in nodes {
-            for name in [".kraft_wal_0", ".kraft_wal_1"] {
-                fs::remove_file(kafka.data(*node).join(name)).expect("it exists");
-            }
+            remove_journal(&kafka.data(*node));
         }
         kafka.run("restart 1 2 3");
     };

@@ -10,6 +10,8 @@ use kraft_tests::local::Local;
 use kraft_tests::{eventually, wire};
 use serde_json::Value;
 
+use crate::damage::files::remove_journal;
+
 /// So small that every node has written a snapshot when its topics exist.
 const SNAPSHOTS: &str = "metadata.log.max.record.bytes.between.snapshots=1000";
 
@@ -164,6 +166,7 @@ fn has(violated: &[(String, String)], invariant: &str, parts: &[&str]) {
 #[test]
 fn another_record_below_the_high_watermark_is_found_and_named() {
     let local = killed();
+    remove_journal(&data(&local, 5));
     let path = segment(&data(&local, 5).join("t-0"));
     let whole = fs::read(&path).expect("a segment");
     let change = |batch: &mut [u8]| {

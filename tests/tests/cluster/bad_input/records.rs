@@ -10,6 +10,7 @@ use kraft_tests::wire::{self, Connection};
 use kraft_tests::{Cluster, Layout, eventually, producer};
 
 use super::wait_for_line;
+use crate::damage::files::remove_journal;
 
 /// One partition on two brokers, under load. `victim` is its leader.
 struct Scene {
@@ -44,6 +45,7 @@ impl Scene {
 
     fn kill(&mut self) {
         self.cluster.node_mut(self.victim).kill();
+        remove_journal(&self.cluster.node(self.victim).data_dir());
         self.load.wait_for_more(20);
     }
 

@@ -106,3 +106,11 @@ impl File {
         fs::write(&path, bytes).expect("the file is ours");
     }
 }
+
+/// A start after a kill mends from the journal what it can. Without one, damage is as that of records which the journal has
+/// given up.
+pub fn remove_journal(data: &Path) {
+    for name in [".kraft_wal_0", ".kraft_wal_1"] {
+        fs::remove_file(data.join(name)).expect("the broker has a journal");
+    }
+}

@@ -2,7 +2,7 @@
 
 mod deletions;
 mod directory;
-mod files;
+pub mod files;
 mod judge;
 pub mod operator;
 mod remedies;

@@ -8,7 +8,7 @@ use std::process::Output;
 use kraft_tests::local::Local;
 use serde_json::Value;
 
-use super::files::of_log;
+use super::files::{of_log, remove_journal};
 
 /// A byte in the records of a batch.
 pub const IN_RECORDS: usize = 70;
@@ -85,6 +85,14 @@ impl Operator {
         let at = (0..batch).fold(0, |at, _| at + 12 + length(at) as usize) + byte;
         let file = fs::File::options().write(true).open(segment).expect("it is ours");
         file.write_all_at(&[bytes[at] ^ 1], at as u64).expect("it is ours");
+    }
+
+    /// Kills a node, damages the second batch of a log beyond the journal's help, and starts the node again.
+    pub fn restart_with_damage(&self, node: i32, log: &str) {
+        self.while_down(node, || {
+            remove_journal(&self.data(node));
+            self.flip(node, log, 1, IN_RECORDS);
+        });
     }
 
     /// Kills a node, and starts it again after `work`.

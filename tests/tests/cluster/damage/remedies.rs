@@ -62,7 +62,7 @@ fn a_segment_that_is_put_back_ends_the_hole_that_a_start_has_noted() {
     kafka.write_thirty();
     let segment = kafka.segments(1, "t-0").swap_remove(0);
     let backup = fs::read(&segment).expect("a segment");
-    kafka.while_down(1, || kafka.flip(1, "t-0", 1, IN_RECORDS));
+    kafka.restart_with_damage(1, "t-0");
     let holes = || of_log(&kafka.data(1).join("t-0"), ".hole");
     eventually("the start finds the damage", || holes().pop());
     kafka.while_down(1, || fs::write(&segment, backup).expect("it is ours"));

@@ -7,7 +7,7 @@ use kraft_tests::producer::{Producer, batch, values};
 use kraft_tests::wire::{self, Connection};
 use kraft_tests::{Cluster, Layout, eventually};
 
-use super::files::of_log;
+use super::files::{of_log, remove_journal};
 use super::replicas;
 use super::scene::Scene;
 
@@ -44,7 +44,9 @@ fn three_replicas_with_different_damage_repair_each_other_and_fetch_only_that() 
     let brokers = scene.cluster.brokers();
     brokers.iter().for_each(|id| scene.cluster.node_mut(*id).kill());
     for (id, value) in brokers.iter().zip(["plain 4", "plain 5", "plain 6"]) {
-        spoil(&scene.cluster.node(*id).data_dir().join("t-0"), value);
+        let data = scene.cluster.node(*id).data_dir();
+        remove_journal(&data);
+        spoil(&data.join("t-0"), value);
     }
     brokers.iter().for_each(|id| scene.start_if_stopped(*id));
     for &id in &brokers {
@@ -129,6 +131,7 @@ fn a_hole_without_its_file_is_still_repaired() {
     scene.delete_first_records();
     let (victim, log) = (scene.victim, scene.cluster.node(scene.victim).data_dir().join("t-0"));
     scene.cluster.brokers().into_iter().for_each(|id| scene.cluster.node_mut(id).kill());
+    remove_journal(&scene.cluster.node(victim).data_dir());
     spoil(&log, "plain 5");
     scene.cluster.node_mut(victim).start();
     eventually("the hole is found", || {
@@ -183,6 +186,7 @@ fn an_only_replica_keeps_the_records_behind_damage_and_gives_up_the_others_when_
     ["first", "second", "third"].into_iter().for_each(|value| produce(&cluster, "t", 0, value));
     cluster.node_mut(1).kill();
     let log = cluster.node(1).data_dir().join("t-0");
+    remove_journal(&cluster.node(1).data_dir());
     spoil(&log, "second");
     cluster.node_mut(1).start();
     produce(&cluster, "t", 0, "fourth");
