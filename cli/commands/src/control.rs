@@ -84,7 +84,7 @@ pub fn kill(args: &KillArgs) -> Result<(), Failure> {
     for killed in cluster::kill(&args.dir.dir, &ids, accident, args.stay_down)? {
         let loss = match accident {
             None => String::new(),
-            Some(Accident::PowerFailure) if killed.flushes_before_ack => format!(
+            Some(Accident::PowerFailure) if killed.has_journal => format!(
                 ", and its segments have lost {}; its journal has the acknowledged records",
                 size(killed.lost_bytes)
             ),

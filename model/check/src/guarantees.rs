@@ -133,7 +133,8 @@ mod tests {
     #[test]
     fn the_manual_lists_the_same_guarantees() {
         let page = read("../../docs/guarantees.md").replace(['`', '*'], "");
-        let rows = Vec::from_iter(page.lines().filter(|line| line.contains("../model/src/")));
+        let first_table = page.lines().skip_while(|line| !line.starts_with("|---")).skip(1);
+        let rows = Vec::from_iter(first_table.take_while(|line| line.starts_with('|')));
         assert_eq!(rows.len(), GUARANTEES.len());
         for (row, it) in rows.iter().zip(GUARANTEES) {
             let basis = match it.basis {

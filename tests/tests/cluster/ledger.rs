@@ -236,12 +236,15 @@ fn records_that_an_eligible_leader_lacks_were_not_acknowledged() {
     let kafka = killed_during_writes();
     lose_entries(&kafka, &[2, 3], another_boot);
     restart_as_leader(&kafka, 3);
+    // Otherwise broker 2 would object with its longer log, and lead.
+    kafka.run("topics alter t --set min.insync.replicas=1");
+    produce(&kafka, "t", 1);
     kafka.run("restart 2");
     kafka.run("heal --all");
-    await_committed(&kafka, 10);
-    assert_has(&kafka, 10);
+    await_committed(&kafka, 11);
+    assert_has(&kafka, 11);
     kafka.run("kill 2 3 --lose-disk");
-    assert_lost(&kafka, "t/0 has lost offsets 0 to 9");
+    assert_lost(&kafka, "t/0 has lost offsets 0 to 10");
 }
 
 #[test]

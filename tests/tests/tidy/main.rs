@@ -248,9 +248,10 @@ fn the_shells_make_events_and_run_effects_and_step_machines_through_the_recorder
         if path.ends_with("tests.rs") {
             continue;
         }
+        let shipped = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
         // Only machines replay records into an image, and only checkers pack machines.
         for name in [".replay(", "PackedQuorum", ".packed()"] {
-            assert!(!text.contains(name), "{} names {name}", path.display());
+            assert!(!shipped.contains(name), "{} names {name}", path.display());
         }
     }
     for (path, text) in sources.iter().filter(|(path, _)| !path.ends_with(&recorder)) {

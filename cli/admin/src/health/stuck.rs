@@ -183,8 +183,8 @@ fn at_places<'a>(
 fn losses(mut lost: Vec<StuckOffsets>) -> Option<Finding> {
     lost.sort_by_key(|it| (it.partition, Reverse(it.offsets.end)));
     lost.dedup_by_key(|it| it.partition);
-    let next = "write the records again from their source, and check the consumers' offsets; the cause is \
-                log.flush=page-cache, or damage that the brokers have logged. This is shown until the brokers restart";
+    let next = "write the records again from their source, and check the consumers' offsets; the brokers have \
+                logged the cause: a lost journal, damage, or a power failure with log.flush=page-cache. This is shown until the brokers restart";
     at_places(RECORDS_LOST, "committed records are lost", &lost, next)
 }
 

@@ -25,18 +25,21 @@ const HARMLESS: [&str; 6] = [
 ];
 
 /// Only these models are known to find their bugs, by the beginnings of their names.
-const ONLY_MODELS: [&str; 19] = [
+const ONLY_MODELS: [&str; 22] = [
     "balancer",
     "broker",
     "cleaner",
     "cluster-elr",
     "cluster-neighbour",
     "consumers",
+    "controller-many-elrs",
     "damage",
     "group",
     "levels",
     "migration",
     "mirror",
+    "quorum-catching-up",
+    "replica-deleted-retry",
     "replica-flush-restarts",
     "replica-objection",
     "replica-successor",

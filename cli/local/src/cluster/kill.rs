@@ -31,8 +31,8 @@ pub struct Killed {
     pub lost_bytes: u64,
     /// The replicas that were on a lost disk.
     pub lost_logs: usize,
-    /// It acknowledges only synced records, so its journal has those that count.
-    pub flushes_before_ack: bool,
+    /// It is a broker that acknowledges only synced records, so its journal has those that count.
+    pub has_journal: bool,
 }
 
 /// Kills the nodes at once, and waits until the supervisor knows it. Nothing happens unless all of them run.
@@ -56,7 +56,7 @@ pub fn kill(
         if accident.is_some() {
             configs.push(configuration(&node.config(dir), state.flush_setting.as_slice())?);
         }
-        killed.push(Killed { id, process, lost_bytes: 0, lost_logs: 0, flushes_before_ack: false });
+        killed.push(Killed { id, process, lost_bytes: 0, lost_logs: 0, has_journal: false });
     }
     let nodes = Vec::from_iter(cluster.nodes.iter().filter(|node| ids.contains(&node.id)));
     // No new process may open the files while they are changed.
@@ -118,7 +118,7 @@ impl Killed {
         if self.process.is_alive() {
             return Err(failure().because("its process has not ended yet").next("try again"));
         }
-        self.flushes_before_ack = config.flush == FlushPolicy::BeforeAck;
+        self.has_journal = config.roles.broker && config.flush == FlushPolicy::BeforeAck;
         let unchanged = |error: StorageError| failure().because(explain(&error));
         for dir in config.directories() {
             pretend_reboot(&dir).map_err(unchanged)?;
