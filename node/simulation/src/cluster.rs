@@ -178,7 +178,9 @@ impl Cluster {
                     power::lose_last_changes(&node.disk(), &mut self.random)
                 }
                 Some(&is_first) if power::is_due(&mut self.random, is_first) => {
-                    power::fail(&node.disk(), &mut self.random)
+                    let left = power::fail(&node.disk(), &mut self.random);
+                    // Every other time only the disk has lost its power.
+                    if self.judge.steps().is_multiple_of(2) { left.without_reboot() } else { left }
                 }
                 _ => continue,
             };

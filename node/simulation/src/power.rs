@@ -74,7 +74,12 @@ fn open_logs(config: &NodeConfig) -> Result<Found, Box<dyn Error>> {
     // Nothing is left to do for other threads, because this process ends here.
     let manager = LogManager::new(directories, OPEN_FILES, drop)?;
     let opened = manager.open_all(LogConfig::default(), 1)?;
-    if opened.has_damage {
+    // Unless the journal shows that a disk has lost its cache, the other missing writes cannot be told from damage.
+    let is_unnoticed = identity
+        .data()
+        .iter()
+        .any(|directory| directory.intact.is_some() && directory.clean_stop.is_none());
+    if opened.has_damage && !is_unnoticed {
         return Err("there is damage".into());
     }
     let logs = opened.logs.iter().map(|(id, found)| {

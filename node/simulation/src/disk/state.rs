@@ -168,9 +168,13 @@ impl State {
 
     /// The state after the disk alone has lost its power, and is attached again. The boot id stays.
     pub fn after_lost_cache(&self, pick: &mut dyn FnMut(usize) -> usize) -> State {
-        let mut state = self.after_power_failure(pick);
-        state.boots -= 2;
-        state.boot()
+        self.after_power_failure(pick).without_reboot()
+    }
+
+    /// This state after a power failure, but with the boot id from before it.
+    pub fn without_reboot(mut self) -> State {
+        self.boots -= 2;
+        self.boot()
     }
 
     /// The state after a power failure. `pick` chooses one of this many versions, of which the last is
