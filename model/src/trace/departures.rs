@@ -3,11 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::{AnyMachine, Input, Output, Replayed, ReplayedEntry};
-use crate::metadata::{
-    Departures, Effect, Event, Fenced, Finding, Image, Record, Request, ShrinkReason,
-};
+use crate::metadata::{Departures, Effect, Event, Fenced, Finding, Image, Request, ShrinkReason};
 use crate::proof::Departure;
-use crate::{Offset, Rules};
+use crate::{BrokerEpoch, Offset, Rules};
 
 /// Give it the entries of all nodes, in the order of their times.
 #[derive(Debug, Default)]
@@ -27,13 +25,16 @@ impl ReplayedDepartures {
         if let Some(departure) = departure {
             self.departures.count(*departure);
         }
-        if let Input::Controller(event) = input {
-            self.note_event(event);
-        }
-        if let (Output::Controller(effects), AnyMachine::Controller(controller)) =
-            (output, &replayed.after)
+        if let (
+            Input::Controller(event),
+            Output::Controller(effects),
+            AnyMachine::Controller(controller),
+        ) = (input, output, &replayed.after)
         {
-            self.note_effects(effects, controller.machine.latest());
+            let image = controller.machine.latest();
+            self.note_event(event);
+            self.note_registration(event, image);
+            self.note_effects(effects, image);
         }
     }
 
@@ -60,7 +61,6 @@ impl ReplayedDepartures {
                 Effect::Append { base, records } => {
                     self.decided.insert(*base);
                     self.departures.note_batch(records, image);
-                    self.note_missing_logs(records, image);
                 }
                 Effect::Service(Fenced { broker, reason: ShrinkReason::UncleanRestart }) => {
                     self.departures.note_loss(*broker);
@@ -70,19 +70,21 @@ impl ReplayedDepartures {
         }
     }
 
-    /// D1: a new process that lacks a log leaves an ELR, although it reports no loss.
-    fn note_missing_logs(&mut self, records: &[Record], image: &Image) {
-        let Some(Record::RegisterBroker(new)) = records.last() else { return };
-        let leaves = |record: &Record| match record {
-            Record::PartitionChange(change) => {
-                image.partition(change.id).is_some_and(|partition| {
-                    partition.isr.is_empty() && !partition.elr.contains(&new.broker)
-                })
+    /// A new process may have lost records if it says so, or if it lacks a log (D1), even one that it had yet to create.
+    fn note_registration(&mut self, event: &Event, image: &Image) {
+        let (asked, logs) = match event {
+            Event::Request { request: Request::RegisterBroker(asked), .. } => (asked, None),
+            Event::Request { request: Request::RegisterWithLogs(asked, logs), .. } => {
+                (asked, Some(logs))
             }
-            _ => false,
+            _ => return,
         };
-        if records.iter().any(leaves) {
-            self.departures.note_loss(new.broker);
+        let reports_loss = asked.damaged || asked.previous_epoch == BrokerEpoch::NONE;
+        for (id, partition) in image.partitions() {
+            let lacks_log = logs.is_some_and(|logs| !logs.has(id));
+            if partition.replicas.contains(&asked.broker) && (reports_loss || lacks_log) {
+                return self.departures.note_loss(asked.broker);
+            }
         }
     }
 

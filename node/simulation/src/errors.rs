@@ -21,6 +21,14 @@ pub(crate) fn panic() -> Option<String> {
     PANIC.with_borrow(Clone::clone)
 }
 
+/// Runs `work`, which has a reason for its errors.
+pub(crate) fn excuse<T>(work: impl FnOnce() -> T) -> T {
+    let before = error();
+    let result = work();
+    ERROR.set(before);
+    result
+}
+
 /// Runs `work` with this thread's subscriber, and notes errors and panics.
 pub(crate) fn watch<T>(work: impl FnOnce() -> T) -> T {
     std::panic::set_hook(Box::new(|panic| {

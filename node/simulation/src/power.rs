@@ -14,6 +14,7 @@ use kraft_storage::{DirectoryState, LogConfig, LogDirectory, LogManager};
 use tracing::error_span;
 
 use crate::disk::{Disk, State};
+use crate::errors;
 use crate::judge::{Found, FoundLog, Layout};
 
 /// A flush is checked with probability 1/N. The first flush of a log is checked more often.
@@ -73,12 +74,10 @@ fn open_logs(config: &NodeConfig) -> Result<Found, Box<dyn Error>> {
     let directories = identity.data().iter().map(DirectoryState::from).collect();
     // Nothing is left to do for other threads, because this process ends here.
     let manager = LogManager::new(directories, OPEN_FILES, drop)?;
-    let opened = manager.open_all(LogConfig::default(), 1)?;
     // Unless the journal shows that a disk has lost its cache, the other missing writes cannot be told from damage.
-    let is_unnoticed = identity
-        .data()
-        .iter()
-        .any(|directory| directory.intact.is_some() && directory.clean_stop.is_none());
+    let is_unnoticed = identity.data().iter().any(seems_only_killed);
+    let open_all = || manager.open_all(LogConfig::default(), 1);
+    let opened = if is_unnoticed { errors::excuse(open_all) } else { open_all() }?;
     if opened.has_damage && !is_unnoticed {
         return Err("there is damage".into());
     }
@@ -86,4 +85,8 @@ fn open_logs(config: &NodeConfig) -> Result<Found, Box<dyn Error>> {
         (*id, FoundLog { layout: Layout::of(&found.log), high_watermark: found.high_watermark })
     });
     Ok(logs.collect())
+}
+
+fn seems_only_killed(directory: &LogDirectory) -> bool {
+    directory.intact.is_some() && directory.clean_stop.is_none()
 }

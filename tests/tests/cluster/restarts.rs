@@ -160,6 +160,26 @@ fn brokers_that_return_before_any_controller_lose_nothing() {
 }
 
 #[test]
+fn a_topic_whose_logs_no_broker_had_created_gets_a_leader_and_a_replay_knows_why() {
+    let mut stage = Stage::new();
+    stage.end_everything(Kill);
+    for id in stage.cluster.brokers() {
+        let log = stage.cluster.node(id).data_dir().join("topic-0-0");
+        if log.exists() {
+            fs::remove_dir_all(log).expect("it is ours");
+        }
+        stage.cluster.node_mut(id).start();
+    }
+    stage.start_controllers();
+    stage.cluster.wait_until_ready();
+    eventually("the new topic has a leader", || {
+        let partitions = wire::describe(stage.brokers[0], "topic-0").ok()?;
+        (partitions.first()?.leader >= 0).then_some(())
+    });
+    stage.judge();
+}
+
+#[test]
 fn after_a_kill_any_two_brokers_of_three_serve_everything() {
     let mut stage = Stage::new();
     for missing in stage.cluster.brokers() {
