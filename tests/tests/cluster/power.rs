@@ -104,11 +104,14 @@ fn health_names_a_lost_journal_only_if_no_other_replica_has_its_records() {
     // With a checkpoint, the brokers would know which records are lost.
     let interval = "--set replica.high.watermark.checkpoint.interval.ms=3600000";
     let kafka = Operator::up(&format!("--combined 3 --topic t:1 {interval}"));
-    // The ledger would tell them, too.
-    fs::remove_dir_all(kafka.0.cluster_dir().join("acknowledged")).expect("it exists");
+    let ledger = kafka.0.cluster_dir().join("acknowledged");
     let lose_journals = |nodes: &[i32]| {
         produce(&kafka, "t", 10);
         kafka.run("kill 1 2 3 --power-failure --stay-down");
+        // The ledger would tell them, too.
+        if ledger.exists() {
+            fs::remove_dir_all(&ledger).expect("it is ours");
+        }
         for node in nodes {
             remove_journal(&kafka.data(*node));
         }
