@@ -17,6 +17,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use fastrand::Rng;
+use kraft_config::FlushPolicy;
 use kraft_model::NodeId;
 use kraft_peer::witness;
 
@@ -179,8 +180,13 @@ impl Cluster {
                 }
                 Some(&is_first) if power::is_due(&mut self.random, is_first) => {
                     let left = power::fail(&node.disk(), &mut self.random);
-                    // Every other time only the disk has lost its power.
-                    if self.judge.steps().is_multiple_of(2) { left.without_reboot() } else { left }
+                    // Every other time only the disk has lost its power. A broker needs a journal to notice that.
+                    let has_journal = node.config().flush == FlushPolicy::BeforeAck;
+                    if has_journal && self.judge.steps().is_multiple_of(2) {
+                        left.without_reboot()
+                    } else {
+                        left
+                    }
                 }
                 _ => continue,
             };
