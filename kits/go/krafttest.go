@@ -171,6 +171,18 @@ func (c *Cluster) CutWithClients(which Which) {
 	c.Run(append([]string{"cut", "--clients"}, which...)...)
 }
 
+// CutOneWay drops what one node sends to another.
+func (c *Cluster) CutOneWay(from, to int) {
+	c.t.Helper()
+	c.Run("cut", fmt.Sprint(from), fmt.Sprint(to), "--one-way")
+}
+
+// SlowDisk lets each sync of the node take longer.
+func (c *Cluster) SlowDisk(which Which, delay time.Duration) {
+	c.t.Helper()
+	c.Run(append(selected("slow", []Which{which}), fmt.Sprintf("%dms", delay.Milliseconds()), "--disk")...)
+}
+
 // Slow lets everything arrive later at the node.
 func (c *Cluster) Slow(node int, delay time.Duration) {
 	c.t.Helper()

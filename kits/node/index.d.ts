@@ -83,9 +83,9 @@ export class Kafka {
   restart(...which: Which[]): Promise<string>
   roll(): Promise<string>
   cut(...which: Which[]): Promise<string>
-  cut(...which: Array<Which | { clients: boolean }>): Promise<string>
-  slow(node: number, delay: string): Promise<string>
-  slow(which: Which, delay: string): Promise<string>
+  cut(...which: Array<Which | { clients: boolean } | { oneWay: boolean }>): Promise<string>
+  slow(node: number, delay: string, options?: { disk?: boolean }): Promise<string>
+  slow(which: Which, delay: string, options?: { disk?: boolean }): Promise<string>
   answer(api: string, of: string, error: string, times?: number, options?: { executed?: boolean }): Promise<string>
   hold(api: 'produce' | 'offset-commit' | 'share-acknowledge' | 'end-txn', of?: string, options?: { executed?: boolean }): Promise<string>
   heal(): Promise<string>

@@ -199,10 +199,10 @@ class Kafka {
   roll() { return this.run('roll') }
 
   /** Nothing is delivered any more: between this node and the others, or between these two nodes. */
-  cut(...which) { return this.run('cut', ...select(which, 'clients')) }
+  cut(...which) { return this.run('cut', ...select(which, 'clients', 'oneWay')) }
 
-  /** Everything arrives later at the node: '200ms'. */
-  slow(node, delay) { return this.run('slow', ...select([node]), delay) }
+  /** Everything arrives later at the node: '200ms'. With `{ disk: true }` each of its syncs takes longer instead. */
+  slow(node, delay, options = {}) { return this.run('slow', ...select([node]), delay, ...flags(options, ['disk'])) }
 
   /** The next requests get an error: 'produce', 'orders/0', 'NOT_LEADER_OR_FOLLOWER'. */
   answer(api, of, error, times = 1, options = {}) {

@@ -148,6 +148,8 @@ CHECKS: dict[str, Callable[[Inspector], object]] = {
     "cut a node off": lambda it: it.has_faults(*CUT),
     "cut one link": lambda it: it.has_faults(CUT[0]),
     "cut clients off, too": lambda it: it.has_faults(*CUT, "no client reaches node 1"),
+    "cut one direction": lambda it: it.has_faults("nothing from node 2 reaches node 1"),
+    "a slow disk": lambda it: it.has_faults("the disk of node 1 is slow: 20 ms"),
     "latency": lambda it: it.has_faults(f"node {it.victim} is slow: 20 ms"),
     "error responses": lambda it: answers(it, ["try"]),
     "errors after the effect": lambda it: answers(it, ["try"] * 4),

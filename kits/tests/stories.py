@@ -41,6 +41,7 @@ STORIES = [
         "settle", "lose a disk",
         "settle", "kill two nodes"]),
     Story("network", ["topics"], [
+        "cut one direction", "heal", "a slow disk", "heal",
         "cut one link", "cut a node off", "heal", "cut clients off, too", "an outage"]),
     Story("requests", SMALL, [
         "settle", "a weak write", "power failure",

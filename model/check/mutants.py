@@ -56,7 +56,7 @@ PARTS = {
     "coordinators": Part(["group/*", "transaction/*", "cleaner/*"],
                          ("group", "consumers", "migration", "transactions", "cleaner", "share", "streams"),
                          ("group::", "transaction::"), 200),
-    "metadata": Part(["metadata/*"], ("metadata", "controller", "balancer", "levels", "cluster", "damage"), ("metadata::", "controller::"), 60),
+    "metadata": Part(["metadata/*"], ("metadata", "controller", "balancer", "levels", "outages", "cluster", "damage"), ("metadata::", "controller::"), 60),
     "raft": Part(["raft/*"], ("quorum",), ("raft::", "quorum::"), 60),
     "replica": Part(["replica/*"], ("replica", "damage", "cluster", "mirror", "transactions"), ("replica::",), 60),
     "schemas": Part(["schemas/*"], ("schemas",), ("schemas::",), 60),

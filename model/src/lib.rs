@@ -35,6 +35,7 @@ pub mod log;
 pub mod machine;
 pub mod metadata;
 pub mod mirror;
+pub mod monitor;
 mod producer;
 pub mod proof;
 pub mod quota;

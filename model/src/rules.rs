@@ -583,4 +583,30 @@ bugs! {
     ObserverNeverCampaigns = "observer-never-campaigns",
     /// Q13: a node without a working leader connects to a voter whose addition it has missed.
     IgnoreNewVoters = "ignore-new-voters",
+    /// H2: a broker is suspected only if most other nodes work.
+    SuspectWithoutWitnesses = "suspect-without-witnesses",
+    /// H2: a sync has a deadline.
+    IgnoreHangingSyncs = "ignore-hanging-syncs",
+    /// H2: nobody is suspected if a node's file sets the timeout of sessions or of followers.
+    IgnoreOwnTimeouts = "ignore-own-timeouts",
+    /// H3: a suspected follower leaves the ISR.
+    SuspectStaysFollower = "suspect-stays-follower",
+    /// H3: a suspected follower stays if the ISR would become too small.
+    SpareBelowMinIsr = "spare-below-min-isr",
+    /// H4: a suspected leader hands over.
+    SuspectStaysLeader = "suspect-stays-leader",
+    /// H4: a suspected leader stays if no other replicas could commit.
+    HandOverToNobody = "hand-over-to-nobody",
+    /// H5: a suspect does not return to an ISR that is large enough.
+    SuspectRejoins = "suspect-rejoins",
+    /// H5: a suspect returns to an ISR that is too small.
+    NeededSuspectStaysOut = "needed-suspect-stays-out",
+    /// H5: a broker that fails again waits longer.
+    ProbationNeverGrows = "probation-never-grows",
+    /// H5, P14: a suspect or a broker in maintenance is elected only if no other replica can be.
+    ElectReluctant = "elect-reluctant",
+    /// H6: a leader learns from any node that it was replaced.
+    ReplacedLeaderStays = "replaced-leader-stays",
+    /// H6: a leader that reaches no node sends its clients on.
+    CutOffLeaderStays = "cut-off-leader-stays",
 }

@@ -107,6 +107,10 @@ impl Connection {
         Ok(connection)
     }
 
+    pub(crate) fn close(&self, reason: &str) {
+        self.pipeline.fail(reason);
+    }
+
     pub(crate) fn address(&self) -> &str {
         &self.address
     }

@@ -39,6 +39,7 @@ mod consumer;
 mod deadline;
 mod delays;
 mod error;
+mod failover;
 #[cfg(test)]
 mod fake;
 mod fields;
@@ -68,9 +69,9 @@ mod versions;
 
 pub use admin::{
     ActiveProducer, AlterOp, ConfigEntry, CreatedTopic, EligibleLeaders, GroupDescription,
-    GroupEpochs, GroupMember, ListedGroup, LogDir, LogSize, MemberEpoch, NewTopic, Outcomes,
-    PartitionName, Reassignment, ShareOffset, StreamsTasks, Synonym, TransactionDescription,
-    Trouble, UserDescription, VoterListener, is_unknown_topic,
+    GroupEpochs, GroupMember, ListEdit, ListedGroup, LogDir, LogSize, MemberEpoch, NewTopic,
+    Outcomes, PartitionName, Reassignment, ShareOffset, StreamsTasks, Synonym,
+    TransactionDescription, Trouble, UserDescription, VoterListener, is_unknown_topic,
 };
 pub use connection::Connection;
 pub use consumer::{Cause, Consumer, ConsumerConfig, End, Fetched, Jump, Position, Stall};

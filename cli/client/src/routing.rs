@@ -51,6 +51,8 @@ struct State {
     connecting: BTreeMap<(Purpose, String), Arc<tokio::sync::Mutex<()>>>,
     /// Where the next search for any broker begins, so that one slow broker is not always first.
     rotation: usize,
+    /// The address of a broker that may be cut off from the cluster. It is the last choice among any brokers.
+    doubted: Option<String>,
 }
 
 /// A broker answers the requests of a connection in order, and a fetch can wait for records. So fetches have their own
@@ -123,10 +125,13 @@ impl Client {
 
     /// A connection to any broker: the informant or an open one, else the first broker or bootstrap server that accepts one.
     pub async fn any(&self) -> Result<Arc<Connection>, ClientError> {
-        let informant = self.options().informant.address();
+        let doubted = self.state().doubted.clone();
+        let informant =
+            self.options().informant.address().filter(|it| Some(it) != doubted.as_ref());
         let is_usable = |((purpose, address), open): &(&(Purpose, String), &Arc<Connection>)| {
             *purpose == Purpose::Requests
                 && open.is_open()
+                && doubted.as_ref() != Some(address)
                 && informant.as_ref().is_none_or(|informant| informant == address)
         };
         if let Some((_, open)) = self.state().connections.iter().find(is_usable) {
@@ -179,7 +184,25 @@ impl Client {
         addresses.splice(..0, self.options().informant.address());
         let mut seen = std::collections::BTreeSet::new();
         addresses.retain(|address| seen.insert(address.clone()));
+        addresses.sort_by_key(|address| state.doubted.as_ref() == Some(address));
         addresses
+    }
+
+    /// Questions for any broker go to another one from now on. Returns false if the cluster has no other.
+    pub(crate) fn doubt(&self, address: &str) -> bool {
+        let mut state = self.state();
+        let has_others = state.brokers.len() > 1;
+        if has_others {
+            state.doubted = Some(address.to_owned());
+        }
+        has_others
+    }
+
+    /// The requests that wait on them fail.
+    pub(crate) fn close_connections(&self, address: &str, reason: &str) {
+        let state = self.state();
+        let connections = state.connections.values();
+        connections.filter(|open| open.address() == address).for_each(|open| open.close(reason));
     }
 
     /// A connection to the broker `id`, which metadata must have named.
@@ -337,6 +360,14 @@ impl Client {
     /// The leaders as the cache has them. A missing one asks for a refresh.
     pub(crate) fn cached_leaders(&self, topic: &str) -> Leaders {
         self.state().topics.get(topic).map(TopicMetadata::leaders).unwrap_or_default()
+    }
+
+    /// Each of these partitions with its leader epoch, as the cache has it.
+    pub(crate) fn cached_epochs(&self, topic: &str, partitions: &[i32]) -> Vec<(i32, i32)> {
+        let state = self.state();
+        let Some(known) = state.topics.get(topic) else { return Vec::new() };
+        let partitions = partitions.iter().filter_map(|index| known.partition(*index));
+        partitions.map(|partition| (partition.index, partition.leader_epoch)).collect()
     }
 
     /// `None` also for a broker that has no ids.

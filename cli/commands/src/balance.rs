@@ -21,7 +21,7 @@ pub struct BalanceArgs {
     /// Even out only the leaders, which copies nothing
     #[arg(long)]
     leaders: bool,
-    /// Leave these brokers as they are, such as one that was drained
+    /// Leave these brokers as they are, as it does with those in maintenance and drained ones
     #[arg(long, value_name = "BROKERS", value_delimiter = ',')]
     without: Vec<i32>,
     #[command(flatten)]
@@ -51,6 +51,19 @@ pub(crate) async fn run_plan(
     moving: MoveArgs,
     output: OutputArgs,
 ) -> Result<(), Failure> {
+    run_plan_after(async { Ok(()) }, target, client, plan, what, moving, output).await
+}
+
+/// As [`run_plan`]. `first` runs between the checks and the plan, unless this is a dry run.
+pub(crate) async fn run_plan_after(
+    first: impl Future<Output = Result<(), Failure>>,
+    target: &Target,
+    client: &Client,
+    plan: &Plan,
+    what: &str,
+    moving: MoveArgs,
+    output: OutputArgs,
+) -> Result<(), Failure> {
     let check = async {
         check_plan_permissions(client, plan, moving.is_throttled(), what).await?;
         check_controller(client, what).await?;
@@ -60,9 +73,11 @@ pub(crate) async fn run_plan(
         target.before_change(Effect::of(moves), what, moving.dry_run)
     };
     let checked = if plan.partitions.is_empty() { Ok(()) } else { check.await };
-    if checked.is_err() && !moving.dry_run {
-        return checked;
+    if moving.dry_run {
+        // A dry run shows the plan also to a user who cannot carry it out.
+        return checked.and(moving.run(client, plan, output).await);
     }
-    // A dry run shows the plan also to a user who cannot carry it out.
-    checked.and(moving.run(client, plan, output).await)
+    checked?;
+    first.await?;
+    moving.run(client, plan, output).await
 }

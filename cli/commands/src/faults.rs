@@ -8,7 +8,7 @@ use kraft_base::faults::{Answer, FaultyApi, HeldApi, Hold};
 use kraft_base::registry::REGISTRY_ERRORS;
 use kraft_client::Client;
 use kraft_formats::moment::duration_ms;
-use kraft_local::cluster::{cut_off, order};
+use kraft_local::cluster::{cut_off, mute, order};
 use kraft_local::target::Dir;
 use kraft_model::ErrorCode;
 use kraft_output::{Context, Failure, counted, line};
@@ -27,6 +27,9 @@ pub struct CutArgs {
     /// Cut the node off from clients, too
     #[arg(long)]
     clients: bool,
+    /// Drop only what the node sends, or what the first of two sends to the second
+    #[arg(long, conflicts_with = "clients")]
+    one_way: bool,
     #[command(flatten)]
     dir: Dir,
 }
@@ -40,6 +43,9 @@ pub struct SlowArgs {
     /// The added latency, such as 200ms or 2s
     #[arg(required = true, value_parser = delay)]
     delay: u64,
+    /// Delay each sync of the nodes' disks instead: kraft slow 4 2s --disk
+    #[arg(long)]
+    disk: bool,
     #[command(flatten)]
     dir: Dir,
 }
@@ -102,10 +108,20 @@ fn error_code(name: &str) -> Result<ErrorCode, String> {
 
 pub fn cut(args: &CutArgs) -> Result<(), Failure> {
     args.dir.before_fault()?;
-    let found: Vec<i32> = args.select.find(&args.dir)?.into_iter().collect();
+    let found = args.select.find_in_order(&args.dir)?;
     let cluster = args.dir.running()?;
     found.iter().try_for_each(|id| cluster.node(*id).map(drop))?;
     match found[..] {
+        [from, to] if args.one_way && args.select.has_only_ids() => {
+            order(&args.dir.dir, &cluster, |orders| _ = orders.one_way_cuts.insert((from, to)))?;
+            line(&format!("nothing from node {from} reaches node {to}; 'kraft heal' ends it"))
+        }
+        [node] if args.one_way => {
+            order(&args.dir.dir, &cluster, |orders| mute(orders, &cluster, node))?;
+            line(&format!("nothing from node {node} reaches another node; 'kraft heal' ends it"))
+        }
+        _ if args.one_way => Err(Failure::usage("--one-way needs one node, or the ids of two")
+            .next("name the sender first: kraft cut 4 5 --one-way")),
         [node] => {
             order(&args.dir.dir, &cluster, |orders| {
                 cut_off(orders, &cluster, node, args.clients);
@@ -114,7 +130,7 @@ pub fn cut(args: &CutArgs) -> Result<(), Failure> {
             line(&format!("node {node} is cut off from {whom}; 'kraft heal' ends it"))
         }
         [one, other] if !args.clients => {
-            // The lower id comes first in both.
+            let (one, other) = (one.min(other), one.max(other));
             order(&args.dir.dir, &cluster, |orders| _ = orders.cuts.insert((one, other)))?;
             line(&format!(
                 "nodes {one} and {other} are cut off from each other; 'kraft heal' ends it"
@@ -127,16 +143,21 @@ pub fn cut(args: &CutArgs) -> Result<(), Failure> {
 
 pub fn slow(args: &SlowArgs) -> Result<(), Failure> {
     args.dir.before_fault()?;
-    let SlowArgs { select, delay, dir } = args;
+    let SlowArgs { select, delay, disk, dir } = args;
     let found = select.find(dir)?;
     let cluster = dir.running()?;
     found.iter().try_for_each(|id| cluster.node(*id).map(drop))?;
     order(&dir.dir, &cluster, |orders| {
-        orders.delays.extend(found.iter().map(|node| (*node, *delay)));
-        orders.delays.retain(|_, delay| *delay > 0);
+        let delays = if *disk { &mut orders.sync_delays } else { &mut orders.delays };
+        delays.extend(found.iter().map(|node| (*node, *delay)));
+        delays.retain(|_, delay| *delay > 0);
     })?;
     for node in found {
-        line(&format!("everything arrives {delay} ms later at node {node}; 'kraft heal' ends it"))?;
+        let effect = match disk {
+            true => format!("each sync of node {node} takes {delay} ms longer"),
+            false => format!("everything arrives {delay} ms later at node {node}"),
+        };
+        line(&format!("{effect}; 'kraft heal' ends it"))?;
     }
     Ok(())
 }

@@ -35,8 +35,23 @@ pub(crate) struct Select {
 
 impl Select {
     pub(crate) fn find(&self, dir: &Dir) -> Result<BTreeSet<i32>, Failure> {
-        let mut found: BTreeSet<i32> = self.nodes.iter().copied().collect_by_insert();
-        if self.leader.is_empty() && self.coordinator.is_empty() && !self.controller {
+        Ok(self.find_all(dir)?.into_iter().collect_by_insert())
+    }
+
+    /// Ids come first, as they were typed.
+    pub(crate) fn find_in_order(&self, dir: &Dir) -> Result<Vec<i32>, Failure> {
+        let (mut found, mut seen) = (self.find_all(dir)?, BTreeSet::new());
+        found.retain(|node| seen.insert(*node));
+        Ok(found)
+    }
+
+    pub(crate) fn has_only_ids(&self) -> bool {
+        self.leader.is_empty() && self.coordinator.is_empty() && !self.controller
+    }
+
+    fn find_all(&self, dir: &Dir) -> Result<Vec<i32>, Failure> {
+        let mut found = self.nodes.clone();
+        if self.has_only_ids() {
             return Ok(found);
         }
         let cluster = dir.running()?;
@@ -49,18 +64,18 @@ impl Select {
                 let controllers = cluster.controllers();
                 let leader =
                     quorum::ask_until_led(&controllers, &cluster.access, ELECTION).await?.leader;
-                found.insert(leader.ok_or_else(|| {
+                found.push(leader.ok_or_else(|| {
                     Failure::new("there is no active controller").next("see 'kraft quorum status'")
                 })?);
             }
             let client = dir.client()?;
             for selector in &self.leader {
                 let Selector { topic, index } = selector.resolved(&client).await?;
-                found.insert(leader(&client, &topic, index.unwrap_or(0) as usize).await?);
+                found.push(leader(&client, &topic, index.unwrap_or(0) as usize).await?);
             }
             for group in &self.coordinator {
                 let described = client.describe_any_group(group).await;
-                found.insert(described.doing(|| cannot_find("coordinator", group))?.coordinator);
+                found.push(described.doing(|| cannot_find("coordinator", group))?.coordinator);
             }
             Ok(found)
         })

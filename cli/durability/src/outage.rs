@@ -7,7 +7,7 @@ use kraft_check::durability::{Minimum, RuleSet, Service, Today};
 use kraft_client::{Client, PartitionMetadata, PartitionName, TopicMetadata};
 use kraft_model::NodeId;
 use kraft_model::inline::Nodes;
-use kraft_model::metadata::Partition;
+use kraft_model::metadata::{Partition, effective_min_isr};
 use kraft_output::{Failure, Gap, list, visible};
 
 use crate::cluster::Cluster;
@@ -56,7 +56,7 @@ pub enum Effect {
     UncleanElection,
     NoLeader,
     NotEnoughReplicas,
-    /// It takes no writes today, and the nodes that go away are not in its ISR.
+    /// It takes no writes today. The nodes that go away are not in its ISR, or may be what holds it up.
     AlreadyStopped,
     /// Writes go on, until one more member of the ISR fails.
     NoMargin,
@@ -288,7 +288,11 @@ fn of_partition(
     };
     let mut active = replicas;
     active.retain(|id| cluster.brokers.is_active(id.0));
-    let after = Today { partition, active }.without(&settings, gone);
+    let today = Today { partition, active };
+    let after = today.without(&settings, gone);
+    let may_resume = !gone.is_empty()
+        && today.service(&settings) == Service::NotEnoughReplicas
+        && after.active.len() >= effective_min_isr(settings.min_isr, &after.partition);
     let is_concerned = gone.is_empty() || partition.isr.iter().any(|id| gone.contains(id));
     let service = match after.service(&settings) {
         Service::Writes { .. } if cluster.rules.refuse_writes(&settings) == Fact::Yes => {
@@ -302,6 +306,7 @@ fn of_partition(
         _ if !is_concerned => Some(Effect::AlreadyStopped),
         Service::UncleanLeader => Some(Effect::UncleanElection),
         Service::NoLeader => Some(Effect::NoLeader),
+        Service::NotEnoughReplicas if may_resume => Some(Effect::AlreadyStopped),
         Service::NotEnoughReplicas => Some(Effect::NotEnoughReplicas),
     };
     Ok(PartitionOutage {

@@ -253,9 +253,11 @@ async fn set_network(stage: &Stage, id: &str, how: &str) -> Answer {
         "works" => Network::Works,
         "cut" => Network::Cut { clients: false },
         "silent" => Network::Cut { clients: true },
+        "mute" => Network::Mute,
+        "disk" => Network::SlowDisk(2_000),
         delay => Network::Slow(delay.parse().map_err(|_| nothing_here())?),
     };
-    if let Network::Cut { .. } = network {
+    if let Network::Cut { .. } | Network::Mute = network {
         stage.incidents.begin(id, "the cut");
     }
     change(stage, move |local| local.set_network(id, network)).await

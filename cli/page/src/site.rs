@@ -7,7 +7,7 @@ use kraft_admin::protection;
 use kraft_admin::registry::Registry;
 use kraft_client::{Client, ClientError, ClientOptions, Informant};
 use kraft_local::cluster::{
-    Cluster, NodeOrder, NodeState, Signal, SupervisorState, cut_off, heal, note_fault, order,
+    Cluster, NodeOrder, NodeState, Signal, SupervisorState, cut_off, heal, mute, note_fault, order,
 };
 use kraft_local::named_clusters::protector_of;
 use kraft_local::status::ClusterStatus;
@@ -50,7 +50,7 @@ pub(crate) enum Fault {
     Restart,
 }
 
-/// The network of a node.
+/// The network of a node, or the way to its disk.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Network {
     Works,
@@ -60,6 +60,10 @@ pub(crate) enum Network {
     },
     /// Everything arrives later, by this number of milliseconds.
     Slow(u64),
+    /// What the node sends reaches no other node.
+    Mute,
+    /// Each sync takes longer, by this number of milliseconds.
+    SlowDisk(u64),
 }
 
 impl Site {
@@ -193,10 +197,14 @@ impl Local {
             orders.cuts.retain(|(one, other)| ![*one, *other].contains(&id));
             orders.unreachable.remove(&id);
             orders.delays.remove(&id);
+            orders.one_way_cuts.retain(|(from, to)| ![*from, *to].contains(&id));
+            orders.sync_delays.remove(&id);
             match network {
                 Network::Works => {}
                 Network::Cut { clients } => cut_off(orders, &cluster, id, clients),
                 Network::Slow(delay) => _ = orders.delays.insert(id, delay),
+                Network::Mute => mute(orders, &cluster, id),
+                Network::SlowDisk(delay) => _ = orders.sync_delays.insert(id, delay),
             }
         })
     }

@@ -146,16 +146,18 @@ class Kafka:
         """Restarts all nodes, one after the other."""
         self.run("roll")
 
-    def cut(self, *nodes, clients=False, **roles):
+    def cut(self, *nodes, clients=False, one_way: bool = False, **roles):
         """Nothing is delivered any more: between this node and the others, or between these two nodes. With `clients`
-        no client reaches the node either."""
-        self.run("cut", *_select(nodes, **roles), *["--clients"] * clients)
+        no client reaches the node either. With `one_way` only what the first node sends to the second is dropped."""
+        self.run("cut", *_select(nodes, **roles), *["--clients"] * clients, *["--one-way"] * one_way)
 
-    def slow(self, node: int | None = None, delay: str | timedelta | None = None, **roles: str | bool) -> None:
-        """Everything arrives later at the node: "200ms"."""
+    def slow(
+        self, node: int | None = None, delay: str | timedelta | None = None, disk: bool = False, **roles: str | bool
+    ) -> None:
+        """Everything arrives later at the node: "200ms". With `disk` each of its syncs takes longer instead."""
         if delay is None:
             raise TypeError('slow() needs a delay, such as delay="200ms"')
-        self.run("slow", *_select([] if node is None else [node], **roles), _duration(delay))
+        self.run("slow", *_select([] if node is None else [node], **roles), _duration(delay), *["--disk"] * disk)
 
     def answer(self, api, of, error, times=1, executed: bool = False):
         """The next requests get an error: "produce", "orders/0", "NOT_LEADER_OR_FOLLOWER". If `executed`, they take effect."""

@@ -202,6 +202,18 @@ impl Kafka {
         self.run(&["cut", &one.to_string(), &other.to_string()]);
     }
 
+    /// Drops what one node sends to another.
+    #[track_caller]
+    pub fn cut_one_way(&self, from: i32, to: i32) {
+        self.run(&["cut", &from.to_string(), &to.to_string(), "--one-way"]);
+    }
+
+    /// Each sync of this node takes longer.
+    #[track_caller]
+    pub fn slow_disk(&self, which: Which<'_>, delay: Duration) {
+        self.run(&["slow", &which.argument(), &format!("{}ms", delay.as_millis()), "--disk"]);
+    }
+
     /// Everything arrives later at this node.
     #[track_caller]
     pub fn slow(&self, node: i32, delay: Duration) {

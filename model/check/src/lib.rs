@@ -44,6 +44,7 @@ pub(crate) mod migration;
 #[cfg(test)]
 mod negative_control;
 mod observed;
+pub(crate) mod outages;
 mod outcome;
 mod progress;
 pub mod quorum;
@@ -433,6 +434,7 @@ pub fn models() -> Vec<Configuration> {
         transactions::configurations(),
         damage::configurations(),
         levels::configurations(),
+        outages::configurations(),
         balancer::configurations(),
         metadata::configurations(),
         broker::configurations(),
@@ -458,6 +460,7 @@ pub fn mutations() -> Vec<Mutation> {
         transactions::mutations(),
         damage::mutations(),
         levels::mutations(),
+        outages::mutations(),
         balancer::mutations(),
         broker::mutations(),
         cleaner::mutations(),

@@ -67,7 +67,7 @@ const ABSENT: [(&str, &str); 26] = [
 ];
 
 /// Small models that together have all other variants.
-const MODELS: [&str; 33] = [
+const MODELS: [&str; 34] = [
     "mirror",
     "balancer-disks",
     "quorum-described",
@@ -85,6 +85,7 @@ const MODELS: [&str; 33] = [
     "metadata-features",
     "metadata-leaders",
     "levels",
+    "outages",
     "metadata-links",
     "metadata-records",
     "metadata-topics",

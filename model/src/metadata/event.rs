@@ -10,6 +10,7 @@ use super::balancing::BalancerSettings;
 use super::controller::MetadataService;
 use super::level::FormatLevel;
 use super::request::ShrinkReason;
+use super::standing::Ailment;
 
 /// An event for this node's controller, whether it is active or not.
 pub type Event = coordinator::Event<MetadataService>;
@@ -36,6 +37,10 @@ pub enum Notice {
     Voters { voters: Nodes, is_dynamic: bool },
     /// `auto.balance.interval.ms` has passed (P9). It is no timer, so that a controller without a balancer has none.
     CheckBalance(BalancerSettings),
+    /// H2: the other nodes work, and agree that this broker does not.
+    Suspect { broker: NodeId, ailment: Ailment },
+    /// H5: a suspected broker has worked for long enough.
+    Recovered { broker: NodeId },
 }
 
 /// For logs and metrics: a broker was fenced or left ISRs.

@@ -20,7 +20,11 @@ impl FormatLevel {
     /// The lowest level at which a cluster runs. The data of lower ones is read, and raised to it.
     pub const OLDEST: FormatLevel = FormatLevel(10);
     /// The highest level that this release supports.
-    pub const NEWEST: FormatLevel = FormatLevel(10);
+    pub const NEWEST: FormatLevel = FormatLevel(11);
+    /// From this level on, nodes exchange pulses (H1).
+    pub const PULSES: FormatLevel = FormatLevel(11);
+    /// From this level on, all controllers obey the lists of brokers in maintenance and of drained ones (P14).
+    pub const STANDINGS: FormatLevel = FormatLevel(11);
     /// The level of stored metadata or of a registration that names none.
     pub const UNRECORDED: FormatLevel = FormatLevel(2);
 

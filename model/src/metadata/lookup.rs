@@ -5,7 +5,7 @@ use crate::{BrokerEpoch, Bug, NodeId, Rules, TopicId, TopicPartition};
 use super::config::{self, MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION};
 use super::partition::{Brokers, Policy};
 use super::record::Endpoint;
-use super::{Broker, Image, Partition, ResourceKind, Topic, View};
+use super::{Broker, Image, Partition, Reluctance, ResourceKind, Topic, View, effective_min_isr};
 
 impl Image {
     pub fn topic(&self, id: TopicId) -> Option<&Topic> {
@@ -91,6 +91,7 @@ impl Image {
     /// partition. `default_min_isr` is the node's configuration, and `flush_before_ack` the topic's.
     pub fn replica_view(
         &self,
+        rules: impl Rules,
         id: TopicPartition,
         default_min_isr: i32,
         flush_before_ack: bool,
@@ -98,13 +99,22 @@ impl Image {
         let topic = self.topic(id.topic)?;
         let partition = *topic.partitions.get(&id.partition)?;
         let default = Policy { min_isr: default_min_isr, unclean: false };
+        let min_isr = self.policy(&topic.name, default).min_isr;
+        // H5: a suspect returns to the ISR only if writes need it.
+        let is_large_enough = partition.isr.len() >= effective_min_isr(min_isr, &partition);
+        let suspects = self.suspects();
+        let is_kept_out = |broker: NodeId| {
+            suspects.contains_key(&broker)
+                && !partition.isr.contains(&broker)
+                && (is_large_enough || rules.injects(Bug::NeededSuspectStaysOut))
+                && !rules.injects(Bug::SuspectRejoins)
+        };
         let brokers = partition
             .replicas
             .iter()
             .filter_map(|&replica| self.broker(replica))
-            .map(|broker| (broker.id, broker.epoch, broker.is_active()))
+            .map(|broker| (broker.id, broker.epoch, broker.is_active() && !is_kept_out(broker.id)))
             .collect();
-        let min_isr = self.policy(&topic.name, default).min_isr;
         Some(View { partition, min_isr, brokers, flush_before_ack })
     }
 }
@@ -124,5 +134,9 @@ impl Brokers for Image {
 
     fn epoch(&self, broker: NodeId) -> Option<BrokerEpoch> {
         self.broker(broker).map(|broker| broker.epoch)
+    }
+
+    fn reluctance(&self, broker: NodeId) -> Reluctance {
+        self.reluctance_of(broker)
     }
 }

@@ -30,6 +30,7 @@ mod replay;
 mod request;
 mod restore;
 mod snapshot;
+mod standing;
 mod traced;
 mod users;
 mod view;
@@ -64,5 +65,6 @@ pub use request::{
     IsrProposal, NewTopic, OfClient, ReassignPartition, Refusal, Request, Response, ShrinkReason,
     TopicCreated, TopicDeleted, TopicRef,
 };
+pub use standing::{Ailment, Reluctance, Suspects, read_broker_ids};
 pub use users::{ScramCredential, ScramMechanism, UserChange};
 pub use view::View;

@@ -16,7 +16,7 @@ pub struct View {
     /// force with [`crate::metadata::effective_min_isr`].
     pub min_isr: i32,
     /// The registered brokers among `partition.replicas`, in the same order: their broker epochs,
-    /// and whether they are active (B5).
+    /// and whether they are active (B5). A suspect that must stay out of the ISR counts as not active (H5).
     pub brokers: InlineVec<(NodeId, BrokerEpoch, bool), MAX_REPLICAS>,
     /// Only flushed records are acknowledged and committed (`log.flush`).
     pub flush_before_ack: bool,

@@ -9,6 +9,7 @@ pub mod audit;
 pub mod cluster_clock;
 pub mod controller_requests;
 pub mod coordinators;
+pub mod disk_jobs;
 pub mod failed_logins;
 pub mod faults;
 pub mod http;

@@ -6,6 +6,9 @@ use std::time::{Duration, Instant};
 
 use actix::{Actor, AsyncContext, Context, SpawnHandle};
 
+/// A timer that expires so much too late shows that the process was stopped, or got no processor.
+pub const SUSPENSION: Duration = Duration::from_millis(500);
+
 /// The running timers of an actor.
 #[derive(Debug)]
 pub struct Timers<K> {
@@ -47,6 +50,14 @@ impl<K: Copy + Eq + Hash + 'static> Timers<K> {
     /// The time until a running timer expires.
     pub fn left(&self, key: K) -> Option<Duration> {
         self.armed.get(&key).map(|(_, since, after)| after.saturating_sub(since.elapsed()))
+    }
+
+    /// For a timer that has just expired and that waits for another node: the time that this node still gets, if this process
+    /// did not run at the deadline. The other one may have been stopped with it, or its message may be about to be read.
+    pub fn grace(&self, key: K) -> Option<Duration> {
+        let (_, since, after) = self.armed.get(&key)?;
+        let lateness = since.elapsed().saturating_sub(*after);
+        (lateness >= SUSPENSION).then(|| lateness.min(*after))
     }
 
     pub fn runs(&self, key: K) -> bool {

@@ -123,6 +123,13 @@ impl Connections {
         table.most_per_ip = per_ip.max(1).min(self.bounds.1).min(table.most);
     }
 
+    /// Closes the connections of all clients. Each task removes its own from the table.
+    pub fn close_clients(&self) {
+        let clients =
+            Vec::from_iter(self.table().clients.values().filter_map(|open| open.task.clone()));
+        clients.iter().for_each(AbortHandle::abort);
+    }
+
     /// Adds the present values.
     pub fn register(&self, registry: &mut Registry) {
         let table = self.table();

@@ -59,9 +59,10 @@ pub enum FrameKind {
     BrokerAnswer = 31,
     Repair = 32,
     NotContinued = 33,
+    Pulse = 34,
 }
 
-const KINDS: [FrameKind; 22] = [
+const KINDS: [FrameKind; 23] = [
     FrameKind::Hello,
     FrameKind::Refusal,
     FrameKind::Ready,
@@ -84,6 +85,7 @@ const KINDS: [FrameKind; 22] = [
     FrameKind::BrokerAnswer,
     FrameKind::Repair,
     FrameKind::NotContinued,
+    FrameKind::Pulse,
 ];
 
 impl FrameKind {

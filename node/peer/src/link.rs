@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use futures_util::StreamExt;
 use kraft_base::limits::LINK_QUEUE;
+use kraft_base::timers::SUSPENSION;
 use tokio::io::AsyncWriteExt;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, Sleep, sleep};
@@ -131,6 +132,8 @@ where
                 arrived = reader.read_buffer().len();
                 continue;
             }
+            // This process did not run, and the peer may have been stopped with it.
+            None if timer.deadline().elapsed() >= SUSPENSION => continue,
             None => return Cause::Silent,
         };
         match wire::message(&frame) {

@@ -224,6 +224,16 @@ impl Links {
         queue.ok_or(LinkError::Down)?.push(message)
     }
 
+    /// As [`Links::send`], but on the link that [`Links::converse`] does not choose, if there are two. So the message does not wait
+    /// behind records.
+    ///
+    /// # Errors
+    /// As for [`Links::send`].
+    pub fn send_aside(&self, peer: NodeId, message: Message) -> Result<(), LinkError> {
+        let queue = self.shared.table().queue_to(peer, self.shared.local.node > peer);
+        queue.ok_or(LinkError::Down)?.push(message)
+    }
+
     /// Queues a message on the link on which another one was received, without waiting.
     ///
     /// # Errors

@@ -2,6 +2,7 @@
 
 use kraft_model::cleaner::PurgePoint;
 use kraft_model::metadata::{Request, Response};
+use kraft_model::monitor::Pulse;
 use kraft_model::raft::{VoterChange, VoterChangeError};
 use kraft_model::replica::{FetchOutcome, FetchPosition, Marker, Objection};
 use kraft_model::share::Store;
@@ -93,6 +94,8 @@ pub enum Message {
     },
     /// From the leader of the quorum to a node that fetches from it: its log lacks that node's commit point (Q15).
     NotContinued(raft::CommitPoint),
+    /// H1: between brokers, and between a broker and the active controller. It may be lost.
+    Pulse(Pulse),
 }
 
 /// A fetcher's request: the changes since its last one. Each shard of the follower is a fetcher,

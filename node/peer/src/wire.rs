@@ -107,6 +107,7 @@ pub(super) fn frame(message: Message) -> Result<Outgoing, FrameError> {
             Outgoing::new(FrameKind::Repair, &(id, body), attachments)
         }
         Message::NotContinued(point) => Outgoing::new(FrameKind::NotContinued, &point, attachments),
+        Message::Pulse(pulse) => Outgoing::new(FrameKind::Pulse, &pulse, attachments),
         Message::Ping => Outgoing::new(FrameKind::Ping, &(), attachments),
         Message::Pong => Outgoing::new(FrameKind::Pong, &(), attachments),
     }
@@ -177,6 +178,7 @@ pub(super) fn message(frame: &Incoming) -> Result<Message, FrameError> {
         }
         FrameKind::Repair => repair(frame),
         FrameKind::NotContinued => plain(frame).map(Message::NotContinued),
+        FrameKind::Pulse => plain(frame).map(Message::Pulse),
         FrameKind::Ping => plain(frame).map(|()| Message::Ping),
         FrameKind::Pong => plain(frame).map(|()| Message::Pong),
         kind @ (FrameKind::Hello | FrameKind::Refusal | FrameKind::Ready | FrameKind::Login) => {

@@ -13,6 +13,7 @@ mod listener;
 mod mounts;
 mod names;
 pub mod procfs;
+mod sockets;
 pub mod stand_in;
 mod worker_pool;
 
@@ -30,6 +31,7 @@ pub use limited::FileLimit;
 pub use listener::{Incoming, Listener, Socket};
 pub use mounts::mount_id;
 pub use names::{look_up, resolve};
+pub use sockets::shut_down_sockets;
 pub use worker_pool::WorkerPool;
 
 pub type Boxed<T> = Pin<Box<dyn Future<Output = T> + Send>>;

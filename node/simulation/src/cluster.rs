@@ -3,6 +3,7 @@
 mod clocks;
 mod damage;
 mod headers;
+mod healthy_core;
 mod injection;
 mod messages;
 mod missed_voters;
@@ -230,7 +231,9 @@ impl Cluster {
         self.network.heal();
         self.network.end_slow_disks();
         self.nodes.iter().for_each(Node::repair_disk);
-        if self.steps.is_none() {
+        if setup.has_healthy_core {
+            self.try_healthy_core()?;
+        } else if self.steps.is_none() {
             self.try_progress()?;
             self.try_damage(setup)?;
         }

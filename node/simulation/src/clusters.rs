@@ -7,12 +7,13 @@ use kraft_simulation::Setup;
 
 /// The options that repeat a run.
 pub fn arguments(setup: &Setup, bug: Option<Bug>) -> Vec<String> {
-    let Setup { seed, variant, faults, steps, without } = setup;
+    let Setup { seed, variant, faults, steps, has_healthy_core, without } = setup;
     let without: Vec<&str> = without.iter().map(String::as_str).collect();
     let more = [
         (*variant > 0).then(|| format!("--variant={variant}")),
         faults.map(|faults| format!("--faults={faults}")),
         steps.map(|steps| format!("--steps={steps}")),
+        has_healthy_core.then(|| "--healthy-core".to_owned()),
         (!without.is_empty()).then(|| format!("--without={}", without.join(","))),
         bug.map(|bug| format!("--bug={}", bug.name())),
     ];

@@ -47,6 +47,9 @@ struct Args {
     /// End the faults and the writes of a cluster after so many steps of its state machines.
     #[arg(long)]
     steps: Option<u64>,
+    /// After the faults, leave some nodes broken, and demand that the others serve.
+    #[arg(long, conflicts_with = "steps")]
+    healthy_core: bool,
     /// Leave out these clients and kinds of faults, or single faults: "fault 3".
     #[arg(long, requires = "seed", value_delimiter = ',')]
     without: Vec<String>,
@@ -70,7 +73,14 @@ struct Args {
 impl Args {
     fn setup(&self, seed: u64) -> Setup {
         let without = self.without.iter().cloned().collect();
-        Setup { seed, variant: self.variant, faults: self.faults, steps: self.steps, without }
+        Setup {
+            seed,
+            variant: self.variant,
+            faults: self.faults,
+            steps: self.steps,
+            has_healthy_core: self.healthy_core,
+            without,
+        }
     }
 }
 

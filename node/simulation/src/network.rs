@@ -35,6 +35,10 @@ struct State {
     slow: BTreeSet<IpAddr>,
     /// Disks that complete nothing before this time.
     stalled: BTreeMap<IpAddr, Duration>,
+    /// By how much later everything arrives at a computer.
+    arrival_delays: BTreeMap<IpAddr, Duration>,
+    /// How much longer each job of a computer's disk takes.
+    job_delays: BTreeMap<IpAddr, Duration>,
     /// The open ends of connections, and the computers that have them.
     ends: BTreeMap<u64, (IpAddr, Pipes)>,
     next_end: u64,
@@ -66,6 +70,8 @@ impl Network {
             silent: BTreeSet::new(),
             slow: BTreeSet::new(),
             stalled: BTreeMap::new(),
+            arrival_delays: BTreeMap::new(),
+            job_delays: BTreeMap::new(),
             ends: BTreeMap::new(),
             next_end: 0,
             orphans: Vec::new(),
@@ -103,7 +109,17 @@ impl Network {
     }
 
     pub(crate) fn end_slow_disks(&self) {
-        self.lock().slow.clear();
+        let mut state = self.lock();
+        state.slow.clear();
+        state.job_delays.clear();
+    }
+
+    pub(crate) fn delay_arrivals(&self, address: IpAddr, delay: Duration) {
+        self.lock().arrival_delays.insert(address, delay);
+    }
+
+    pub(crate) fn delay_jobs(&self, address: IpAddr, delay: Duration) {
+        self.lock().job_delays.insert(address, delay);
     }
 
     /// The computer's disk is slow from now on.
@@ -156,6 +172,7 @@ impl Network {
         self.change(|state| {
             state.cuts.clear();
             state.blocked.clear();
+            state.arrival_delays.clear();
         });
     }
 
@@ -246,6 +263,7 @@ impl Network {
         let mut state = self.lock();
         let most = if state.random.u8(..) == 0 { 80 } else { 2 };
         let time = Duration::from_millis(state.random.u64(1..=most));
+        let time = time + state.arrival_delays.get(&to).copied().unwrap_or_default();
         state.expect(to, time);
         time
     }
@@ -321,6 +339,7 @@ impl Host for Computer {
         let time = Duration::from_millis(state.random.u64(0..=if is_long { 100 } else { 2 }));
         let resumes = state.stalled.get(&self.address).copied().unwrap_or_default();
         let time = time + resumes.saturating_sub(clock::elapsed());
+        let time = time + state.job_delays.get(&self.address).copied().unwrap_or_default();
         state.expect(self.address, time);
         time
     }

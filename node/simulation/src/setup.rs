@@ -12,6 +12,8 @@ pub struct Setup {
     pub faults: Option<usize>,
     /// The faults and the writes end after so many steps of the machines. Then the cluster is healed and judged.
     pub steps: Option<u64>,
+    /// After the faults, some nodes stay broken, and the others must serve. All timeouts have their defaults.
+    pub has_healthy_core: bool,
     /// Parts that do not happen, by their names.
     pub without: BTreeSet<String>,
 }

@@ -29,6 +29,11 @@ pub(crate) const VOTERS: RangeInclusive<u8> = 1..=3;
 /// The controllers of a quorum whose voters change.
 pub(crate) const DYNAMIC_CONTROLLERS: RangeInclusive<u8> = 1..=5;
 
+/// The beginnings of the keys that set when a failure is noticed. A healthy core runs without them.
+const DETECTION_KEYS: [&str; 3] = ["controller.quorum.", "broker.", "replica."];
+const DEFAULT_FETCH_TIMEOUT: Duration = Duration::from_secs(2);
+const DEFAULT_LONGEST_LAG: Duration = Duration::from_secs(30);
+
 const CLUSTER: ClusterId = ClusterId(1);
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -72,7 +77,7 @@ pub(crate) struct Shape {
 impl Shape {
     pub(crate) fn pick(random: &mut Rng, setup: &Setup) -> Shape {
         let has_more = setup.has(MORE_NODES);
-        let is_dynamic = random.u8(..4) == 0 && has_more;
+        let is_dynamic = random.u8(..4) == 0 && has_more && !setup.has_healthy_core;
         let (controllers, brokers) = match random.u8(..4) {
             // Controllers are nodes of their own.
             0 if !is_dynamic && has_more => (VOTERS, 4..=6),
@@ -84,7 +89,13 @@ impl Shape {
         let fetch_timeout = Duration::from_millis(random.u64(300..2_000));
         let longest_lag = Duration::from_millis(random.u64(500..3_000));
         let is_crowded = random.u8(..6) == 0 && setup.has("crowded topic");
-        let times = times(random, fetch_timeout, longest_lag);
+        let mut times = times(random, fetch_timeout, longest_lag);
+        let (fetch_timeout, longest_lag) = if setup.has_healthy_core {
+            times.retain(|line| !DETECTION_KEYS.iter().any(|prefix| line.starts_with(prefix)));
+            (DEFAULT_FETCH_TIMEOUT, DEFAULT_LONGEST_LAG)
+        } else {
+            (fetch_timeout, longest_lag)
+        };
         let limits = [times, local_limits(random), limits(random, is_crowded)].concat();
         let own_limits = if random.bool() { local_limits(random) } else { Vec::new() };
         // A quiet cluster would need a long time for its steps.

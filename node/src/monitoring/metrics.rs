@@ -42,6 +42,7 @@ pub(crate) struct Metrics {
     pub metadata_damage: Counter,
     pub brokers_registered: Gauge,
     pub brokers_active: Gauge,
+    pub brokers_suspected: Gauge,
     pub topics: Gauge,
     pub elections: Counter,
     pub peers_gone: Counter,
@@ -53,6 +54,7 @@ pub(crate) struct Metrics {
     certificates: Mutex<BTreeMap<String, SystemTime>>,
     /// The state behind [`Metrics::is_healthy`].
     broker_serves: AtomicBool,
+    broker_is_replaced: AtomicBool,
     controller_knows_leader: AtomicBool,
     is_broker: AtomicBool,
     is_controller: AtomicBool,
@@ -79,6 +81,7 @@ impl Metrics {
         self.topics.set(image.topics.len() as i64);
         self.brokers_registered.set(image.brokers.len() as i64);
         self.brokers_active.set(image.active_brokers().count() as i64);
+        self.brokers_suspected.set(image.suspects().len() as i64);
         *self.image.lock().unwrap_or_else(PoisonError::into_inner) = image.clone();
     }
 
@@ -90,6 +93,14 @@ impl Metrics {
     pub(crate) fn serving(&self, serves: bool) {
         self.broker_serves.store(serves, Ordering::Relaxed);
         self.report_ready();
+    }
+
+    pub(crate) fn is_serving(&self) -> bool {
+        self.broker_serves.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn replaced(&self, is_replaced: bool) {
+        self.broker_is_replaced.store(is_replaced, Ordering::Relaxed);
     }
 
     fn report_ready(&self) {
@@ -117,6 +128,9 @@ impl Metrics {
     }
 
     fn ready(&self) -> Result<(), Unsettled> {
+        if self.broker_is_replaced.load(Ordering::Relaxed) {
+            return Err(Unsettled::Replaced);
+        }
         if self.is_healthy() { Ok(()) } else { Err(Unsettled::NotReady) }
     }
 
@@ -168,6 +182,11 @@ impl Metrics {
             ("metadata_offset", "Metadata replayed up to this offset", &self.metadata_offset),
             ("brokers_registered", "Brokers that are registered", &self.brokers_registered),
             ("brokers_active", "Brokers that are unfenced and not stopping", &self.brokers_active),
+            (
+                "brokers_suspected",
+                "Brokers that hold up writes, or have done so just now",
+                &self.brokers_suspected,
+            ),
             ("topics", "Topics in the cluster", &self.topics),
             (
                 "certificate_reload_failed",

@@ -5,4 +5,5 @@ pub(crate) mod hosts;
 pub(crate) mod lag;
 pub(crate) mod metrics;
 mod partitions;
+pub(crate) mod pulses;
 mod samples;

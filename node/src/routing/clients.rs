@@ -54,6 +54,7 @@ pub(crate) struct BrokerBackend {
     /// Whether clients can be served. Once true, it stays true.
     pub serves: watch::Receiver<bool>,
     pub image: watch::Receiver<Arc<Image>>,
+    pub redirection: super::redirect::Redirection,
     pub recently_fenced: RecentlyFenced,
     pub refused_topics: super::refused_topics::RefusedTopics,
     pub broker_epoch: watch::Receiver<BrokerEpoch>,
@@ -112,7 +113,7 @@ impl Backend for BrokerBackend {
     }
 
     fn image(&self) -> Arc<Image> {
-        self.image.borrow().clone()
+        self.redirection.image().unwrap_or_else(|| self.image.borrow().clone())
     }
 
     fn image_changed(&self, seen: Offset) -> LocalBoxFuture<'_, ()> {
@@ -160,6 +161,9 @@ impl Backend for BrokerBackend {
         timeout: Duration,
         order: ProduceOrder,
     ) -> LocalBoxFuture<'_, Vec<Result<Produced, ErrorCode>>> {
+        if self.redirection.image().is_some() {
+            return Box::pin(self.append_unless_redirected(items, acks, timeout, order));
+        }
         Box::pin(self.partitions.append(items, acks, timeout, order))
     }
 
@@ -169,6 +173,9 @@ impl Backend for BrokerBackend {
         waits: &'a Waits,
         ranges: Option<&'a FileRanges>,
     ) -> LocalBoxFuture<'a, Fetched> {
+        if self.redirection.image().is_some() {
+            return Box::pin(self.fetch_unless_redirected(spec, waits));
+        }
         Box::pin(self.partitions.fetch_ranges(spec, waits, ranges))
     }
 
@@ -312,6 +319,34 @@ impl Backend for BrokerBackend {
 }
 
 impl BrokerBackend {
+    /// H6
+    async fn append_unless_redirected(
+        &self,
+        items: Vec<ProduceItem>,
+        acks: Acks,
+        timeout: Duration,
+        order: ProduceOrder,
+    ) -> Vec<Result<Produced, ErrorCode>> {
+        let mut results = vec![Err(ErrorCode::NotLeaderOrFollower); items.len()];
+        let is_served = |(_, item): &(usize, ProduceItem)| !self.redirection.covers(item.partition);
+        let (places, served): (Vec<_>, _) = items.into_iter().enumerate().filter(is_served).unzip();
+        let appended = self.partitions.append(served, acks, timeout, order).await;
+        for (place, result) in places.into_iter().zip(appended) {
+            results[place] = result;
+        }
+        results
+    }
+
+    /// H6
+    async fn fetch_unless_redirected(&self, spec: FetchSpec, waits: &Waits) -> Fetched {
+        let mut fetched = self.partitions.fetch_ranges(spec, waits, None).await;
+        for item in fetched.items.iter_mut().filter(|item| self.redirection.covers(item.partition))
+        {
+            item.result = Err(ErrorCode::NotLeaderOrFollower);
+        }
+        fetched
+    }
+
     /// The log directories with the sizes of their file systems, which can take long to respond.
     async fn sized_log_dirs(&self) -> Vec<LogDirInfo> {
         let infos = self.partitions.log_dirs().await;

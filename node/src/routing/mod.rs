@@ -5,6 +5,7 @@ pub(crate) mod local;
 pub(crate) mod metadata;
 pub(crate) mod peers;
 pub(crate) mod quorum;
+pub(crate) mod redirect;
 pub(crate) mod redpanda;
 pub(crate) mod refused_topics;
 pub(crate) mod registry;

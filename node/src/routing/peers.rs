@@ -24,17 +24,27 @@ use tokio::sync::mpsc;
 use tracing::{debug, warn};
 
 use crate::monitoring::metrics::Metrics;
+use crate::monitoring::pulses::SharedMonitor;
 
 /// Runs on the threads of the links, so that no records pass through the main thread.
 pub(crate) struct PeerDispatcher {
     /// Only on a broker.
     pub replication: Option<Arc<ReplicationRouter>>,
+    pub monitor: SharedMonitor,
     /// To [`ControlEvents`].
     pub control: mpsc::Sender<LinkEvent>,
 }
 
 impl LinkHandler for PeerDispatcher {
     fn handle<'a>(&'a self, links: &'a Links, event: LinkEvent) -> BoxFuture<'a, bool> {
+        match event {
+            LinkEvent::Received { peer, is_proved, message: Message::Pulse(pulse), .. } => {
+                self.monitor.receive(peer, is_proved, pulse);
+                return Box::pin(ready(true));
+            }
+            LinkEvent::Gone { peer, incarnation } => self.monitor.process_ended(peer, incarnation),
+            _ => {}
+        }
         let rest = match &self.replication {
             Some(replication) => replicate(replication, links, event),
             None => Some(event),
@@ -256,7 +266,7 @@ impl ControlEvents {
             | Message::HighWatermarksFound { .. }
             | Message::BrokerQuestion { .. }
             | Message::BrokerAnswer { .. } => {}
-            Message::Ping | Message::Pong => {}
+            Message::Pulse(_) | Message::Ping | Message::Pong => {}
         }
         None
     }

@@ -30,6 +30,8 @@ pub(crate) struct QuorumListener {
     pub requests: Addr<ControllerRequests>,
     pub leader: watch::Sender<Option<NodeId>>,
     pub images: watch::Sender<Arc<Image>>,
+    /// For the monitor, which must not wait for this node's disk.
+    pub committed: watch::Sender<Arc<Image>>,
     /// For the ledger of a local cluster.
     pub deleted_topics: Option<mpsc::UnboundedSender<TopicId>>,
     pub directories: Vec<PathBuf>,
@@ -46,8 +48,9 @@ impl quorum::Listener for QuorumListener {
         }
     }
 
-    fn measure(&mut self, image: &Image) {
-        self.metrics.replayed(image);
+    fn committed(&mut self, image: Arc<Image>) {
+        self.metrics.replayed(&image);
+        self.committed.send_replace(image);
     }
 
     fn skipped(&mut self) {

@@ -4,6 +4,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use actix::{Actor, Addr, Context, Handler, Message, ResponseFuture};
+use kraft_base::disk_jobs::DiskJobs;
 use kraft_base::mailbox::post;
 use kraft_config::NodeConfig;
 use kraft_model::metadata::{FormatLevel, Image};
@@ -22,6 +23,7 @@ use super::start_node::Start;
 use super::watchdog::Threads;
 use super::{NodeError, Stop, local};
 use crate::monitoring::metrics::{Metrics, OnReady};
+use crate::monitoring::pulses::SharedMonitor;
 use crate::routing::metadata::QuorumNews;
 use crate::routing::quorum::BrokerAddress;
 
@@ -85,8 +87,16 @@ impl NodeSupervisor {
     ) -> Result<(Addr<NodeSupervisor>, Option<Broker>), NodeError> {
         let descriptors = local::descriptors(&config, descriptors);
         let metrics = Arc::new(Metrics::new(config.roles, on_ready));
-        let start =
-            Start { children: Children::of("node", &stop), config, identity, metrics, stop };
+        let start = Start {
+            children: Children::of("node", &stop),
+            monitor: SharedMonitor::new(&config),
+            disk_jobs: DiskJobs::default(),
+            connections: Connections::within(descriptors, &config),
+            config,
+            identity,
+            metrics,
+            stop,
+        };
         start.serve_metrics()?;
         let sockets = start.bind()?;
         let (log, stored) = start.open_metadata_log()?;
@@ -100,7 +110,9 @@ impl NodeSupervisor {
         let (broker, _directories) = match network.shards {
             Some(shards) => {
                 let parts = Parts {
-                    connections: Connections::within(descriptors, &start.config),
+                    connections: start.connections,
+                    disk_jobs: start.disk_jobs,
+                    redirection: quorum.redirection,
                     config: start.config,
                     identity: start.identity,
                     workers: network.workers,

@@ -31,7 +31,7 @@ const BLOCKING_THREADS: usize = 8;
 pub(super) fn run(config: NodeConfig, on_ready: OnReady) -> Result<(), NodeError> {
     panics::end_the_process();
     let descriptors = Descriptors::claim();
-    watchdog::guard(move |threads| {
+    let ended = watchdog::guard(move |threads| {
         let system = System::with_tokio_rt(|| {
             tokio::runtime::Builder::new_current_thread()
                 .enable_all()
@@ -44,7 +44,8 @@ pub(super) fn run(config: NodeConfig, on_ready: OnReady) -> Result<(), NodeError
             let orders = follow_signals().map_err(NodeError::Runtime)?;
             live(config, descriptors, threads, on_ready, orders).await
         })
-    })
+    });
+    ended.inspect_err(|_| kraft_platform::shut_down_sockets())
 }
 
 /// Runs a node on this thread's actix system until it stops. The first order to stop lets it move

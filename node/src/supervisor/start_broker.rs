@@ -6,6 +6,7 @@ use actix::{Addr, AsyncContext, Context};
 use kraft_base::audit::Audit;
 use kraft_base::cluster_clock::ClusterClock;
 use kraft_base::coordinators::CoordinatorRoutes;
+use kraft_base::disk_jobs::DiskJobs;
 use kraft_base::failed_logins::FailedLogins;
 use kraft_base::limits::REGISTRY_CONNECTIONS;
 use kraft_base::milestone::Milestone;
@@ -44,6 +45,7 @@ use crate::monitoring::metrics::Metrics;
 use crate::routing::clients::BrokerBackend;
 use crate::routing::local::FaultyBackend;
 use crate::routing::metadata::MetadataRoutes;
+use crate::routing::redirect::Redirection;
 use crate::routing::refused_topics::RefusedTopics;
 use crate::routing::registry::RegistryJobs;
 use crate::routing::shards::{PeerLinks, ShardController};
@@ -62,6 +64,8 @@ pub(super) struct Parts {
     pub links: Links,
     pub controller: ControllerClient,
     pub clock: ClusterClock,
+    pub disk_jobs: DiskJobs,
+    pub redirection: Redirection,
     /// For the maintenance of a local cluster.
     pub started: watch::Sender<Option<BrokerBackend>>,
     pub metrics: Arc<Metrics>,
@@ -88,6 +92,7 @@ pub(super) async fn start_broker(
         broker: Arc::new(ShardEvents { broker: context.address().recipient(), stop: stop.clone() }),
         origin: identity.origin(),
         clock: parts.clock,
+        disk_jobs: parts.disk_jobs,
         faults: links.faults().clone(),
     };
     let directories = identity.data().iter().map(DirectoryState::from).collect();
@@ -133,6 +138,7 @@ pub(super) async fn start_broker(
             refused_topics.clone(),
         ),
         image: image_seen,
+        redirection: parts.redirection,
         recently_fenced: recently_fenced.clone(),
         refused_topics,
         broker_epoch: epoch_seen,

@@ -1,9 +1,11 @@
 //! The steps that start the parts which every node has: its sockets, its links, and its member of the quorum.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use actix::Addr;
 use kraft_base::cluster_clock::ClusterClock;
+use kraft_base::disk_jobs::DiskJobs;
 use kraft_base::limits::LINK_EVENTS;
 use kraft_base::mailbox::post;
 use kraft_base::milestone::Milestone;
@@ -16,6 +18,7 @@ use kraft_model::metadata::{Endpoint, Image};
 use kraft_model::raft::StoredState;
 use kraft_peer::{Credentials, LinkEvent, Links, witness};
 use kraft_platform::{Socket, WorkerPool};
+use kraft_protocol::Connections;
 use kraft_storage::{LogConfig, METADATA_LOG, MetadataLog, VoterEndpoint};
 use kraft_text::HostPort;
 use tokio::sync::{mpsc, watch};
@@ -32,15 +35,20 @@ use super::workers::{self, Worker};
 use super::{NodeError, Stop, local, min_isr, peer_logins, stops_by};
 use crate::monitoring::hosts::settled::Settled;
 use crate::monitoring::metrics::{self, Metrics};
+use crate::monitoring::pulses::{Disks, Pulses, SharedMonitor};
 use crate::routing::clients::BrokerBackend;
 use crate::routing::peers::{ControlEvents, PeerDispatcher};
 use crate::routing::quorum::{BrokerAddress, QuorumListener};
+use crate::routing::redirect::{Redirect, Redirection};
 
 /// What each step needs.
 pub(super) struct Start {
     pub config: Arc<NodeConfig>,
     pub identity: Identity,
     pub metrics: Arc<Metrics>,
+    pub monitor: SharedMonitor,
+    pub disk_jobs: DiskJobs,
+    pub connections: Connections,
     pub children: Children,
     pub stop: mpsc::UnboundedSender<Stop>,
 }
@@ -67,6 +75,7 @@ pub(super) struct Member {
     pub client: ControllerClient,
     pub clock: ClusterClock,
     pub others: Others,
+    pub redirection: Redirection,
     /// Once it is set, the broker gets the quorum's news.
     pub broker: BrokerAddress,
     pub maintenance: watch::Sender<Option<BrokerBackend>>,
@@ -151,8 +160,8 @@ impl Start {
                 .in_pool(WorkerPool::of(workers.iter().map(|worker| &worker.runtime)))
         });
         let (control, events) = mpsc::channel(LINK_EVENTS);
-        let dispatcher =
-            PeerDispatcher { replication: shards.as_ref().map(ShardThreads::router), control };
+        let replication = shards.as_ref().map(ShardThreads::router);
+        let dispatcher = PeerDispatcher { replication, monitor: self.monitor.clone(), control };
         let credentials = self.peer_credentials()?;
         let links =
             start_links(config, &self.identity, endpoint, credentials, &workers, dispatcher)?;
@@ -182,11 +191,13 @@ impl Start {
         log: MetadataLog,
         stored: StoredState,
     ) -> Result<Member, NodeError> {
-        let (Start { config, identity, metrics, children, stop }, links) = (self, &network.links);
+        let (Start { config, identity, metrics, children, stop, .. }, links) =
+            (self, &network.links);
         let requests = children
             .start("the controller client", ControllerRequests::new(config.node_id, links.clone()));
         let (leader, leader_seen) = watch::channel(None);
         let (images, image_seen) = watch::channel(Arc::default());
+        let (committed, committed_seen) = watch::channel(Arc::default());
         let client = ControllerClient::new(requests.clone());
         self.start_checks(&client, &image_seen);
         let (clock, broker) = (ClusterClock::unconfirmed(), BrokerAddress::default());
@@ -197,12 +208,9 @@ impl Start {
             requests: requests.clone(),
             leader,
             images,
+            committed,
             deleted_topics: local::start_noting_topics(config, links, &image_seen, children),
-            directories: identity
-                .directories
-                .iter()
-                .map(|directory| directory.path().to_owned())
-                .collect(),
+            directories: self.directories(),
             metrics: metrics.clone(),
             fatal: Box::new(stops_by(stop.clone())),
         };
@@ -217,6 +225,7 @@ impl Start {
             listener: Box::new(listener),
             recorder: Recorder::open(config.trace.as_ref(), identity.origin(), "quorum")?,
             clock: clock.clone(),
+            disk_jobs: self.disk_jobs.clone(),
         });
         let of_controller = config.roles.controller.then(|| Children::of("controller", stop));
         let actor = of_controller.as_ref().unwrap_or(children).start("the quorum", actor);
@@ -236,7 +245,36 @@ impl Start {
             children,
         );
         let others = Others { me: config.node_id, images: image_seen, leader: leader_seen };
-        Ok(Member { actor, of_controller, client, clock, others, broker, maintenance })
+        let redirection = self.start_pulses(links, &actor, committed_seen, &others);
+        Ok(Member { actor, of_controller, client, clock, others, redirection, broker, maintenance })
+    }
+
+    fn directories(&self) -> Vec<PathBuf> {
+        self.identity.directories.iter().map(|directory| directory.path().to_owned()).collect()
+    }
+
+    fn start_pulses(
+        &self,
+        links: &Links,
+        quorum: &Addr<QuorumActor>,
+        committed: watch::Receiver<Arc<Image>>,
+        others: &Others,
+    ) -> Redirection {
+        let (connections, metrics) = (self.connections.clone(), self.metrics.clone());
+        let redirect = Redirect::new(others.me, others.images.clone(), connections, metrics);
+        let redirection = redirect.for_clients();
+        let pulses = Pulses {
+            config: self.config.clone(),
+            monitor: self.monitor.clone(),
+            links: links.clone(),
+            quorum: quorum.clone().recipient(),
+            committed,
+            controller: others.leader.clone(),
+            disks: Disks::new(self.directories(), self.disk_jobs.clone()),
+            redirect,
+        };
+        self.children.spawn("the monitor", pulses.run());
+        redirection
     }
 
     /// Starts the tasks that compare this node with the cluster.

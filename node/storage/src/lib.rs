@@ -49,6 +49,7 @@ mod log;
 mod manager;
 mod metadata_log;
 mod partition;
+mod probe;
 mod quorum;
 mod read;
 mod recovery;
@@ -89,6 +90,7 @@ pub use metadata_log::{
     read_commit_point,
 };
 pub use partition::PartitionLog;
+pub use probe::probe_disk;
 pub use quorum::snapshot::{SnapshotReader, SnapshotWriter, Snapshots};
 pub use quorum::state::{read_quorum_state, write_quorum_state};
 pub use quorum::voters::{VoterEndpoint, VoterNode, decode as decode_voters};

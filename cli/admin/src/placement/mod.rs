@@ -11,6 +11,7 @@ pub mod file;
 mod names;
 mod plan;
 pub mod plans;
+mod standings;
 mod survey;
 pub mod throttle;
 
@@ -18,5 +19,6 @@ pub use carry_out::{Status, cancel, carry_out};
 pub use disks::Disks;
 pub use names::{Selector, named, some};
 pub use plan::{Plan, Step};
+pub use standings::{Order, Standings};
 pub(crate) use survey::DISCARDING_KEYS;
 pub use survey::{Partition, Survey, Usage};

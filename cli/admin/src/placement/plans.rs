@@ -12,10 +12,16 @@ use super::plan::{Plan, Step, check_rest};
 use super::survey::{Partition, Survey};
 use kraft_output::{Failure, counted, list};
 
+/// The brokers that the user has named, and those that the cluster has set aside.
+fn closed_brokers(survey: &Survey, named: &[i32]) -> Result<Vec<i32>, Failure> {
+    named.iter().try_for_each(|&id| survey.check_broker(id))?;
+    Ok(named.iter().copied().chain(survey.standings.set_aside()).collect())
+}
+
 /// The brokers in `without` keep their replicas, and get no others.
 pub fn balance(survey: &Survey, without: &[i32]) -> Result<Plan, Failure> {
     let what = "cannot balance the cluster";
-    without.iter().try_for_each(|&id| survey.check_broker(id))?;
+    let without = &closed_brokers(survey, without)?;
     if let Some(id) =
         survey.partitions.values().flat_map(|it| &it.replicas).find(|&&id| !survey.is_alive(id))
     {
@@ -37,7 +43,7 @@ pub fn balance(survey: &Survey, without: &[i32]) -> Result<Plan, Failure> {
 }
 
 pub fn leaders(survey: &Survey, without: &[i32]) -> Result<Plan, Failure> {
-    without.iter().try_for_each(|&id| survey.check_broker(id))?;
+    let without = &closed_brokers(survey, without)?;
     let (steps, ()) = planned(survey, (without, Standing::Closed), |it| it.even_leaders());
     let steps = with_elections(survey, steps, |it| !without.contains(&it.replicas[0]));
     Plan::checked(survey, steps, "cannot balance the leaders")
@@ -67,7 +73,8 @@ pub fn maintenance(survey: &Survey, broker: i32) -> Result<Plan, Failure> {
     let what = format!("broker {broker} cannot stop now");
     survey.check_broker(broker)?;
     survey.system.warn_of_hidden_isr();
-    let at_risk = survey.those(|it| it.isr.contains(&broker) && it.isr.len() <= it.needed());
+    let is_needed = |it: &Partition| it.isr.contains(&broker) && it.isr.len() <= it.needed();
+    let at_risk = survey.those(|it| is_needed(it) && !may_resume_without(survey, it, broker));
     if !at_risk.is_empty() {
         return Err(Failure::new(what)
             .because(format!("without it, these partitions have too few in-sync replicas for acks=all: {}", some(at_risk)))
@@ -81,6 +88,14 @@ pub fn maintenance(survey: &Survey, broker: i32) -> Result<Plan, Failure> {
         |it: &mut Planner| it.demote(|partition, id| partitions[partition].isr.contains(&id.0));
     let (steps, ()) = planned(survey, (&[broker], Standing::Closed), demote);
     Plan::checked(survey, with_elections(survey, steps, |it| it.leader == Some(broker)), &what)
+}
+
+/// Whether the partition takes no writes now, and other replicas could take over. The broker may be what holds them up.
+fn may_resume_without(survey: &Survey, partition: &Partition, broker: i32) -> bool {
+    let is_other = |id: &&i32| **id != broker && survey.is_alive(**id);
+    partition.isr.len() < partition.needed()
+        && partition.isr.iter().chain(&partition.elr).any(|id| is_other(&id))
+        && partition.replicas.iter().filter(is_other).count() >= partition.needed()
 }
 
 pub fn end_of_maintenance(survey: &Survey, broker: i32) -> Result<Plan, Failure> {
@@ -136,14 +151,16 @@ pub fn check_empty(survey: &Survey, broker: i32) -> Result<(), Failure> {
         .next(format!("move them first: kraft brokers drain {broker}")))
 }
 
-/// What `work` changes. The `special` brokers have this standing; the others are open if they run.
+/// What `work` changes. The `special` brokers have this standing; the others are open if they run, and are not set aside.
 pub fn planned<T>(
     survey: &Survey,
     special: (&[i32], Standing),
     work: impl FnOnce(&mut Planner) -> T,
 ) -> (Vec<Step>, T) {
+    let set_aside = Vec::from_iter(survey.standings.set_aside());
     let hosts = survey.brokers.iter().map(|(id, it)| {
-        let usual = if it.is_alive { Standing::Open } else { Standing::Closed };
+        let is_open = it.is_alive && !set_aside.contains(id);
+        let usual = if is_open { Standing::Open } else { Standing::Closed };
         Host {
             id: NodeId(*id),
             rack: it.rack.clone(),

@@ -10,6 +10,7 @@ use serde::Serialize;
 
 use super::disks::Disks;
 use super::names::{Selector, named};
+use super::standings::Standings;
 use crate::system::{Fact, System};
 use crate::units::in_unit_of_topics;
 use kraft_output::{Context, Failure, command, counted, list, warn};
@@ -25,6 +26,7 @@ pub struct Survey {
     pub brokers: BTreeMap<i32, Broker>,
     pub partitions: BTreeMap<PartitionName, Partition>,
     pub disks: Disks,
+    pub standings: Standings,
 }
 
 #[derive(Debug, Default)]
@@ -43,6 +45,9 @@ pub struct Partition {
     /// During a move: those before it and those after it.
     pub replicas: Vec<i32>,
     pub isr: Vec<i32>,
+    /// Empty until [`Survey::ask_for_eligible_leaders`].
+    #[serde(skip)]
+    pub elr: Vec<i32>,
     pub adding: Vec<i32>,
     pub removing: Vec<i32>,
     pub min_isr: usize,
@@ -169,6 +174,7 @@ impl Survey {
             values => values.doing(failed)?,
         };
         survey.without_configs = names.len() - min_isrs.len();
+        survey.standings = Standings::ask(client, &survey.system).await.doing(failed)?;
         survey.disks = Disks::of(client, survey.alive()).await;
         let responding =
             survey.brokers.iter_mut().filter(|(id, _)| survey.disks.dirs.contains_key(id));
@@ -190,6 +196,7 @@ impl Survey {
                         leader,
                         replicas,
                         isr,
+                        elr: Vec::new(),
                         adding,
                         removing,
                         min_isr,
@@ -201,6 +208,20 @@ impl Survey {
             }
         }
         Ok(survey)
+    }
+
+    /// Only a partition with too few in-sync replicas has any.
+    pub async fn ask_for_eligible_leaders(&mut self, client: &Client) -> Result<(), Failure> {
+        let short = self.those(|partition| partition.isr.len() < partition.needed());
+        let mut topics = Vec::from_iter(short.iter().map(|name| name.0.as_str()));
+        topics.dedup();
+        if topics.is_empty() || self.system.has_elr != Fact::Yes {
+            return Ok(());
+        }
+        for (name, eligible) in client.eligible_leaders(&topics, i32::MAX).await.doing(failed)? {
+            self.partitions.entry(name).and_modify(|partition| partition.elr = eligible.current);
+        }
+        Ok(())
     }
 
     pub(crate) fn alive(&self) -> impl Iterator<Item = i32> + '_ {

@@ -2,10 +2,12 @@
 
 use kraft_client::{Client, ResourceKind};
 use kraft_model::ErrorCode;
+use kraft_model::metadata::Ailment;
 use serde::Serialize;
 
 use super::configs::{Config, configs_of};
-use crate::placement::{Disks, Survey, plans};
+use crate::placement::{Disks, Order, Standings, Survey, plans};
+use crate::system::System;
 use kraft_output::{Context, Failure};
 
 #[derive(Serialize)]
@@ -22,6 +24,10 @@ pub struct Broker {
     pub port: i32,
     pub rack: Option<String>,
     pub fenced: bool,
+    pub maintenance: bool,
+    pub drained: bool,
+    /// Why the controller suspects it.
+    pub suspected: Option<&'static str>,
     /// These are unknown if the broker does not respond, or the client may not describe the cluster.
     pub replicas: Option<usize>,
     pub size_bytes: Option<u64>,
@@ -35,7 +41,10 @@ pub struct BrokerDescription {
 }
 
 pub async fn list(client: &Client) -> Result<Brokers, Failure> {
-    let cluster = client.describe_cluster().await.doing(|| "cannot list brokers".to_owned())?;
+    let failed = || "cannot list brokers".to_owned();
+    let cluster = client.describe_cluster().await.doing(failed)?;
+    let system = System::ask(client).await.doing(failed)?;
+    let standings = Standings::ask(client, &system).await.doing(failed)?;
     let alive = cluster.brokers.iter().filter(|it| !it.is_fenced).map(|it| it.broker_id.0);
     let disks = Disks::glance(client, alive, None).await;
     disks.warn_of_silent();
@@ -45,6 +54,9 @@ pub async fn list(client: &Client) -> Result<Brokers, Failure> {
         port: broker.port,
         rack: broker.rack.map(|rack| rack.to_string()),
         fenced: broker.is_fenced,
+        maintenance: standings.has(Order::Maintenance, broker.broker_id.0),
+        drained: standings.has(Order::Drain, broker.broker_id.0),
+        suspected: standings.ailment_of(broker.broker_id.0).map(Ailment::name),
         replicas: disks
             .dirs
             .get(&broker.broker_id.0)

@@ -48,6 +48,13 @@ impl AlterOp {
     }
 }
 
+/// A change of a key whose value is a list. The controller makes it, so concurrent changes do not undo each other.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum ListEdit {
+    Append = 2,
+    Subtract = 3,
+}
+
 /// One key of a resource's configuration.
 #[derive(Clone, PartialEq, Eq, Debug, serde::Serialize)]
 pub struct ConfigEntry {
@@ -255,6 +262,20 @@ impl Client {
         self.alter_resource(number(kind), name, changes, validate_only).await
     }
 
+    /// Edits a list among the values of all brokers.
+    pub async fn edit_list_of_brokers(
+        &self,
+        key: &str,
+        edit: ListEdit,
+        items: &[String],
+    ) -> Result<(), ClientError> {
+        let change = AlterableConfig::default()
+            .with_name(text(key))
+            .with_config_operation(edit as i8)
+            .with_value(Some(text(&items.join(","))));
+        self.send_changes(number(ResourceKind::Broker), "", vec![change], false).await
+    }
+
     /// Sets the levels of loggers, until the broker ends.
     pub async fn alter_loggers(&self, broker: i32, changes: &[AlterOp]) -> Result<(), ClientError> {
         self.alter_resource(LOGGERS, &broker.to_string(), changes, false).await
@@ -282,10 +303,20 @@ impl Client {
                 .with_config_operation(1)
                 .with_value(None),
         };
+        self.send_changes(kind, name, changes.iter().map(change).collect(), validate_only).await
+    }
+
+    async fn send_changes(
+        &self,
+        kind: i8,
+        name: &str,
+        changes: Vec<AlterableConfig>,
+        validate_only: bool,
+    ) -> Result<(), ClientError> {
         let resource = AlterConfigsResource::default()
             .with_resource_type(kind)
             .with_resource_name(text(name))
-            .with_configs(changes.iter().map(change).collect());
+            .with_configs(changes);
         let request = IncrementalAlterConfigsRequest::default()
             .with_resources(vec![resource])
             .with_validate_only(validate_only);

@@ -20,7 +20,7 @@ mod users;
 
 pub use cluster::VoterListener;
 pub(crate) use cluster::describe_quorum_at;
-pub use configs::{AlterOp, ConfigEntry, Synonym};
+pub use configs::{AlterOp, ConfigEntry, ListEdit, Synonym};
 pub use consumer_groups::{GroupEpochs, MemberEpoch};
 pub use groups::{GroupDescription, GroupMember, ListedGroup};
 pub use log_dirs::{LogDir, LogSize};

@@ -333,7 +333,7 @@ impl Consumer {
                 if !pause.is_zero() {
                     tokio::time::sleep(jittered(pause)).await;
                 }
-                Response::Metadata(client.refresh_topic(&topic).await)
+                Response::Metadata(client.refresh_leaders(&topic).await)
             });
         }
         for (id, asked) in lookups {
@@ -353,7 +353,11 @@ impl Consumer {
                 config.max_wait = Duration::ZERO;
             }
             self.send(Request::Fetch(id), async move {
-                let result = fetch(&client, id, (&topic, topic_id), &asked, &config).await;
+                let partitions = Vec::from_iter(asked.keys().copied());
+                let fetching = fetch(&client, id, (&topic, topic_id), &asked, &config);
+                let result = client
+                    .while_it_leads(id, (&topic, &partitions), config.max_wait, fetching)
+                    .await;
                 Response::Fetch(asked, result)
             });
         }

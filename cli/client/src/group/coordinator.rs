@@ -38,8 +38,11 @@ impl Client {
     ) -> Result<T, ClientError> {
         retrying(self.options(), async || {
             let coordinator = self.coordinator(group).await?;
-            let connection = self.connection(&coordinator.address()).await?;
-            attempt(&connection, &coordinator).await
+            let request = async {
+                let connection = self.connection(&coordinator.address()).await?;
+                attempt(&connection, &coordinator).await
+            };
+            self.while_it_coordinates(&coordinator, group, request).await
         })
         .await
     }

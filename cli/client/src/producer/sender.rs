@@ -65,7 +65,7 @@ pub(super) async fn run(buffer: Arc<Buffer>, client: Client, topic: String) {
         };
         for (leader, group) in plan.groups {
             let request = request(&buffer, &topic, &group);
-            tasks.spawn(produce(client.clone(), leader, request, group, timeout));
+            tasks.spawn(produce(client.clone(), leader, topic.clone(), request, group, timeout));
         }
         let is_due = plan.lacks_leaders && !plan.finished && refreshed.elapsed() > IDLE_REFRESH;
         if (plan.waiting.is_some() || is_due) && !refreshing {
@@ -174,22 +174,27 @@ fn request(buffer: &Buffer, topic: &str, group: &BatchGroup) -> ProduceRequest {
 async fn produce(
     client: Client,
     leader: i32,
+    topic: String,
     request: ProduceRequest,
     group: BatchGroup,
     timeout: Duration,
 ) -> Finished {
-    let result = match client.broker(leader).await {
-        Ok(connection) if request.acks == Acks::None.number() => {
-            connection.send_only(&request).await.map(|()| None)
+    let exchange = async {
+        let connection = client.broker(leader).await?;
+        match request.acks == Acks::None.number() {
+            true => connection.send_only(&request).await.map(|()| None),
+            false => connection.call(&request, timeout).await.map(Some),
         }
-        Ok(connection) => connection.call(&request, timeout).await.map(Some),
-        Err(error) => Err(error),
     };
+    let sent = request.topic_data.iter().flat_map(|topic| &topic.partition_data);
+    let partitions = Vec::from_iter(sent.map(|partition| partition.index));
+    let result =
+        client.while_it_leads(leader, (&topic, &partitions), Duration::ZERO, exchange).await;
     Finished::Produced { group, result }
 }
 
 async fn refresh(client: Client, topic: String, waiting: Option<i32>) -> Finished {
-    let result = client.refresh_topic(&topic).await.and_then(|metadata| {
+    let result = client.refresh_leaders(&topic).await.and_then(|metadata| {
         match waiting.filter(|index| metadata.leaders().of(*index).is_none()) {
             Some(partition) => Err(ClientError::NoLeader { topic, partition }),
             None => Ok(()),

@@ -25,7 +25,7 @@ const HARMLESS: [&str; 6] = [
 ];
 
 /// Only these models are known to find their bugs, by the beginnings of their names.
-const ONLY_MODELS: [&str; 22] = [
+const ONLY_MODELS: [&str; 23] = [
     "balancer",
     "broker",
     "cleaner",
@@ -38,6 +38,7 @@ const ONLY_MODELS: [&str; 22] = [
     "levels",
     "migration",
     "mirror",
+    "outages",
     "quorum-catching-up",
     "replica-deleted-retry",
     "replica-flush-restarts",

@@ -47,6 +47,9 @@ const MOVES: &[(Use, &[Plan])] = &[
     (Use::Write, &[Run("slow --leader=% 100ms"), Sleep(250), Run("kill --leader=%"), HEAL, WAIT]),
     (Use::Write, &[Run("pause --leader=%"), Sleep(700), Run("resume")]),
     (Use::Write, &[Run("restart --leader=%"), WAIT]),
+    // The leader runs, but commits nothing until it is replaced.
+    (Use::Write, &[Run("slow --leader=% 3s --disk"), Sleep(2_200), HEAL, WAIT]),
+    (Use::Write, &[Run("cut --leader=% --one-way"), Sleep(2_200), HEAL, WAIT]),
     (Use::Read, &[Run("kill --leader=%"), WAIT]),
     (Use::Commit, &[Run("answer offset-commit -- % NOT_COORDINATOR"), GIVEN]),
     (Use::Commit, &[Run("answer --executed offset-commit -- % COORDINATOR_NOT_AVAILABLE"), GIVEN]),

@@ -92,6 +92,12 @@ pub fn cut_off(orders: &mut Orders, cluster: &Cluster, node: i32, clients: bool)
     orders.unreachable.extend(clients.then_some(node));
 }
 
+/// Drops what a node sends to the other nodes.
+pub fn mute(orders: &mut Orders, cluster: &Cluster, node: i32) {
+    let others = cluster.nodes.iter().map(|it| it.id).filter(|id| *id != node);
+    orders.one_way_cuts.extend(others.map(|other| (node, other)));
+}
+
 /// Those of the `running` voters that reach a majority of all `voters` in spite of the cuts.
 pub(super) fn electable(orders: &Orders, running: &[i32], voters: usize) -> BTreeSet<i32> {
     let reached = |id: i32| running.iter().filter(|other| !orders.cuts(id, **other)).count();
@@ -164,6 +170,7 @@ pub fn network(orders: &Orders, cluster: &Cluster, node: i32) -> Option<String> 
         );
     }
     wrong.extend(orders.unreachable.contains(&node).then(|| "silent to clients".to_owned()));
+    wrong.extend(orders.sync_delays.get(&node).map(|delay| format!("syncing {delay} ms slower")));
     wrong.extend(orders.delays.get(&node).map(|delay| format!("{delay} ms slower")));
     (!wrong.is_empty()).then(|| wrong.join(", "))
 }

@@ -55,7 +55,7 @@ pub use diagnosis::{Cause, Diagnosis, diagnose, has_come_up, with_causes};
 pub use ephemeral::{Ephemeral, input_closed, supervise_until_closed};
 pub(crate) use faults::avoid_cuts;
 pub use faults::{
-    REPORT_TAP, cut_off, end_all, heal, network, note_fault, order, ordered_cuts, resume,
+    REPORT_TAP, cut_off, end_all, heal, mute, network, note_fault, order, ordered_cuts, resume,
     resume_all,
 };
 pub(crate) use files::is_cluster;

@@ -4,7 +4,7 @@
 /* global $, isDown, make, post, unlessDisabled */
 /* exported Faults */
 
-const NETWORK = { cut: 'cut off from other nodes', silent: 'cut off from clients, too', 200: '200 ms slower', 2000: '2 s slower', works: 'works again' }
+const NETWORK = { cut: 'cut off from other nodes', silent: 'cut off from clients, too', mute: 'heard by no other node', 200: '200 ms slower', 2000: '2 s slower', disk: 'syncs take 2 s', works: 'works again' }
 
 class Faults {
   /**
@@ -23,11 +23,11 @@ class Faults {
     this.restart = button('An orderly stop and a start', () => 'restart')
     this.kill.className = 'kill'
     const menu = make('div', { className: 'menu', popover: 'auto' })
-    for (const how of /** @type {const} */ (['cut', 'silent', 200, 2000, 'works'])) {
+    for (const how of /** @type {const} */ (['cut', 'silent', 'mute', 200, 2000, 'disk', 'works'])) {
       const choice = make('button', { popoverTargetElement: menu, popoverTargetAction: 'hide', onclick: () => post(`nodes/${id}/network/${how}`) })
       menu.append(this.named(choice, NETWORK[how]))
     }
-    const network = make('button', { title: 'What arrives at this node', popoverTargetElement: menu })
+    const network = make('button', { title: 'The network and the disk of this node', popoverTargetElement: menu })
     menu.onbeforetoggle = () => {
       const { right, bottom } = network.getBoundingClientRect()
       Object.assign(menu.style, { top: `${bottom + 4}px`, right: `${document.documentElement.clientWidth - right}px` })

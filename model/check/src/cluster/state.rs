@@ -70,7 +70,7 @@ pub struct Published {
 
 impl Published {
     pub fn new(image: Image) -> Published {
-        let view = image.replica_view(ID, 1, false);
+        let view = image.replica_view(kraft_model::Shipped, ID, 1, false);
         Published { image, view }
     }
 }

@@ -32,7 +32,7 @@ pub(super) fn missed_changes(before: &Image, after: &Image) -> Vec<(NodeId, Topi
     let mut missed = Vec::new();
     for id in ids {
         let views = [before, after].map(|image| {
-            let view = image.replica_view(id, 1, false)?;
+            let view = image.replica_view(kraft_model::Shipped, id, 1, false)?;
             Some((view, image.topic_config(&image.topic(id.topic)?.name, "retention.ms", "")))
         });
         for (me, present, gone) in &learned {

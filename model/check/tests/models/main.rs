@@ -57,6 +57,7 @@ samples! {
     metadata: "metadata-brokers",
     balancer: "balancer-single",
     levels: "levels",
+    outages: "outages",
     broker: "broker",
     replica: "replica-producer",
     cluster: "cluster-fresh",

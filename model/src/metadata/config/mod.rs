@@ -51,6 +51,15 @@ pub const MIN_ISR_OF_ONE_IS_CHOSEN: &str = "min.insync.replicas.of.one.is.chosen
 /// P9: what the balancer stores among the values of all brokers.
 pub const BALANCER_MOVES: &str = "auto.balance.moves";
 pub const BALANCER_BROKERS: &str = "auto.balance.known.brokers";
+
+/// P14, H3: the brokers that should not lead, among the values of all brokers.
+pub const MAINTENANCE_BROKERS: &str = "maintenance.brokers";
+pub const DRAINED_BROKERS: &str = "drained.brokers";
+pub const SUSPECTED_BROKERS: &str = "suspected.brokers";
+
+/// These values describe the state of one cluster, and are no settings that another one could take over.
+pub const CLUSTER_STATE_KEYS: [&str; 5] =
+    [BALANCER_MOVES, BALANCER_BROKERS, MAINTENANCE_BROKERS, DRAINED_BROKERS, SUSPECTED_BROKERS];
 /// The node key that restores the request versions and the topic keys of Kafka 3.
 pub const LEGACY_CLIENTS: &str = "legacy.clients.enable";
 pub const UNCLEAN_LEADER_ELECTION: &str = "unclean.leader.election.enable";

@@ -23,6 +23,8 @@ pub struct Active {
     /// D1: how far the last process of each broker has replayed the metadata. This outlasts its session.
     pub(super) replayed: BTreeMap<NodeId, Offset>,
     pub(super) balancer: Balancer,
+    /// H3: the end of the metadata after each suspect has last left ISRs.
+    pub(super) spared_at: BTreeMap<NodeId, Offset>,
 }
 
 /// The data from a broker's heartbeats.
@@ -91,6 +93,7 @@ impl Active {
             self.end_session(broker, step);
             self.replayed.remove(&broker);
             step.append(Balancer::forget_unregistered(step.latest()));
+            step.append(step.latest().records_that_unlist(broker));
             step.report(Fenced { broker, reason: ShrinkReason::Unregistered });
         }
         response

@@ -194,14 +194,8 @@ fn altered<'a>(
 /// Whether a value stays although the configuration is replaced. The cluster's min.insync.replicas
 /// must always exist.
 fn is_kept(kind: ResourceKind, name: &str) -> bool {
-    kind == ResourceKind::Broker
-        && [
-            MIN_INSYNC_REPLICAS,
-            MIN_ISR_OF_ONE_IS_CHOSEN,
-            config::BALANCER_MOVES,
-            config::BALANCER_BROKERS,
-        ]
-        .contains(&name)
+    let is_of_min_isr = [MIN_INSYNC_REPLICAS, MIN_ISR_OF_ONE_IS_CHOSEN].contains(&name);
+    kind == ResourceKind::Broker && (is_of_min_isr || config::CLUSTER_STATE_KEYS.contains(&name))
 }
 
 /// The list with the new items appended, or with the given items removed. A list that is not set

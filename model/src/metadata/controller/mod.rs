@@ -31,6 +31,7 @@ mod reports;
 mod scope;
 mod service;
 mod stale_elrs;
+mod suspects;
 mod suspicion;
 mod topics;
 mod traced;

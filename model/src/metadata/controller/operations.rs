@@ -71,7 +71,7 @@ impl Service for MetadataService {
             Notice::Disconnected { broker } => self.links.closed(broker),
             Notice::Linked { node, newest } => self.releases.linked(node, newest),
             Notice::Unlinked { node, is_member } => self.releases.unlinked(node, is_member),
-            Notice::CheckBalance(_) => {}
+            Notice::CheckBalance(_) | Notice::Suspect { .. } | Notice::Recovered { .. } => {}
             Notice::Voters { voters, is_dynamic } => {
                 (self.releases.voters, self.releases.is_dynamic) = (voters, is_dynamic);
             }
@@ -93,6 +93,8 @@ impl Service for MetadataService {
                 let records = active.balancer.check(&scope, step.latest(), settings);
                 step.append(records);
             }
+            Notice::Suspect { broker, ailment } => active.suspect(&scope, broker, ailment, step),
+            Notice::Recovered { broker } => active.recovered(broker, step),
             Notice::Linked { .. } | Notice::Unlinked { .. } | Notice::Voters { .. } => {}
         }
         check(decision, step);

@@ -5,15 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::NodeId;
 use crate::collect::CollectByInsert;
 use crate::inline::Nodes;
-use crate::metadata::{Image, Refusal};
+use crate::metadata::{Broker, Image, Refusal, Reluctance};
 use crate::{ErrorCode, limits::MAX_REPLICAS};
 
 /// A ring of brokers. Neighbours are in different racks if possible.
 pub(super) struct Placer<'a> {
-    /// Active brokers. The leaders of new partitions follow this ring.
+    /// The active brokers that are least reluctant to lead. The leaders of new partitions follow this ring.
     active: Vec<Candidate<'a>>,
-    /// Fenced and stopping brokers. They are used only if there are not enough active ones.
-    inactive: Vec<Candidate<'a>>,
+    /// The other brokers. They are used only if there are not enough of the first kind.
+    spare: Vec<Candidate<'a>>,
+    /// P14: the number of drained brokers, which are in neither ring.
+    drained: usize,
     /// The number of racks.
     racks: usize,
     /// The position on the ring. It begins at random, so that topics do not all begin with the same
@@ -29,15 +31,22 @@ struct Candidate<'a> {
 
 impl<'a> Placer<'a> {
     pub(super) fn new(image: &'a Image, entropy: u64) -> Placer<'a> {
-        let ring = |is_active: bool| {
-            let brokers = image.brokers.values().filter(|it| it.is_active() == is_active);
+        let open = || image.brokers.values().filter(|broker| !image.is_drained(broker.id));
+        let reluctance = |broker: &Broker| -> Option<Reluctance> {
+            broker.is_active().then(|| image.reluctance_of(broker.id))
+        };
+        let least = open().filter_map(|broker| reluctance(broker)).min();
+        let ring = |may_lead: bool| {
+            let is_in_ring =
+                |broker: &Broker| (least.is_some() && reluctance(broker) == least) == may_lead;
+            let brokers = open().filter(|broker| is_in_ring(broker));
             interleaved(brokers.map(|it| Candidate { id: it.id, rack: it.rack.as_deref() }))
         };
-        let (active, inactive) = (ring(true), ring(false));
+        let (active, spare) = (ring(true), ring(false));
+        let drained = image.brokers.len() - active.len() - spare.len();
         let position = (entropy % (active.len().max(1) as u64)) as usize;
-        let racks: BTreeSet<_> =
-            image.brokers.values().map(|it| it.rack.as_deref()).collect_by_insert();
-        Placer { active, inactive, racks: racks.len(), position }
+        let racks: BTreeSet<_> = open().map(|it| it.rack.as_deref()).collect_by_insert();
+        Placer { active, spare, drained, racks: racks.len(), position }
     }
 
     /// Replicas for `partitions` partitions, the preferred leader of each first.
@@ -47,9 +56,16 @@ impl<'a> Placer<'a> {
             Err(Refusal::new(ErrorCode::InvalidReplicationFactor, message))
         };
         let wanted = usize::try_from(factor).unwrap_or(0);
-        let known = self.active.len() + self.inactive.len();
+        let known = self.active.len() + self.spare.len();
         if wanted == 0 || wanted > MAX_REPLICAS {
             return refuse(format!("it must be between 1 and {MAX_REPLICAS}."));
+        }
+        if wanted > known && self.drained > 0 {
+            return refuse(format!(
+                "Only {known} broker(s) take new replicas, because {} are drained. \
+                 'kraft brokers drain ID --end' opens one again.",
+                self.drained
+            ));
         }
         if self.active.is_empty() {
             return refuse("All brokers are currently fenced or shutting down.".to_owned());
@@ -73,7 +89,7 @@ impl<'a> Placer<'a> {
         let order = std::iter::once(leader).chain(others).map(|at| self.active[at]);
         let mut chosen: Vec<Candidate> = Vec::with_capacity(factor);
         take_spread(order, self.racks, factor, &mut chosen);
-        take_spread(self.inactive.iter().copied(), self.racks, factor, &mut chosen);
+        take_spread(self.spare.iter().copied(), self.racks, factor, &mut chosen);
         chosen.iter().map(|candidate| candidate.id).collect()
     }
 }

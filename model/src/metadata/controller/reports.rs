@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::metadata::partition::{Brokers, LogEnd, proof, reported};
-use crate::metadata::{Finding, Image, LogReport, Partition, ReportLogs, Response};
+use crate::metadata::{Finding, Image, LogReport, Partition, Reluctance, ReportLogs, Response};
 use crate::{BrokerEpoch, ErrorCode, LeaderEpoch, NodeId, Rules, TopicPartition};
 
 use super::scope::{ControllerResult, DecisionContext};
@@ -59,6 +59,10 @@ impl Brokers for Reported<'_> {
 
     fn epoch(&self, broker: NodeId) -> Option<BrokerEpoch> {
         self.image.epoch(broker)
+    }
+
+    fn reluctance(&self, broker: NodeId) -> Reluctance {
+        self.image.reluctance(broker)
     }
 
     fn log_end(&self, id: TopicPartition, broker: NodeId) -> LogEnd {

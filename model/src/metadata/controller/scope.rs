@@ -4,7 +4,7 @@ use std::cell::OnceCell;
 
 use crate::limits::PRODUCER_ID_BLOCK;
 use crate::metadata::partition::{Brokers, Cause, LogEnd, Policy, change};
-use crate::metadata::{Image, Partition, Record, Refusal, Response, Topic};
+use crate::metadata::{Image, Partition, Record, Refusal, Reluctance, Response, Topic};
 use crate::{BrokerEpoch, Bug, ClusterId, ErrorCode, NodeId, Rules, TopicPartition};
 
 use super::ControllerDefaults;
@@ -145,6 +145,10 @@ impl Brokers for Unfencing<'_> {
 
     fn epoch(&self, broker: NodeId) -> Option<BrokerEpoch> {
         self.image.epoch(broker)
+    }
+
+    fn reluctance(&self, broker: NodeId) -> Reluctance {
+        self.image.reluctance(broker)
     }
 
     fn log_end(&self, id: TopicPartition, broker: NodeId) -> LogEnd {

@@ -262,7 +262,7 @@ impl<R: Rules> DecisionContext<R> {
         let new = |(number, &replicas): (i32, &Nodes)| {
             let mut isr = replicas;
             isr.retain(|&replica| may_be_in_sync(replica));
-            let Some(&leader) = isr.first() else {
+            let Some(&leader) = isr.iter().min_by_key(|&&member| image.reluctance(member)) else {
                 let message = format!(
                     "All brokers specified in the manual partition assignment for partition {number} \
                  are fenced or in controlled shutdown."

@@ -4,7 +4,7 @@
 //! a leader, and store the last leader.
 
 use crate::inline::Nodes;
-use crate::metadata::{Partition, PartitionChange, effective_min_isr};
+use crate::metadata::{Partition, PartitionChange, Reluctance, effective_min_isr};
 use crate::{Bug, NodeId, Rules, TopicPartition};
 
 use super::{Brokers, Cause, Election, LogEnd, Policy, proof};
@@ -230,7 +230,8 @@ impl<'a, B: Brokers, R: Rules> Draft<'a, B, R> {
         if let Some(leader) = self.before.leader.filter(|&leader| self.is_electable(leader)) {
             return Winner::Clean(leader);
         }
-        if let Some(&leader) = replicas.iter().find(|&&replica| self.is_electable(replica)) {
+        let electable = replicas.iter().filter(|&&replica| self.is_electable(replica));
+        if let Some(&leader) = electable.min_by_key(|&&replica| self.reluctance(replica)) {
             return Winner::Clean(leader);
         }
         self.best_other(id).map_or(Winner::None, Winner::Unclean)
@@ -268,8 +269,17 @@ impl<'a, B: Brokers, R: Rules> Draft<'a, B, R> {
     }
 
     fn is_preferable(&self, replica: NodeId) -> bool {
-        self.is_electable(replica)
-            || self.rules.injects(Bug::PreferredFromAnywhere) && self.is_active(replica)
+        let can_lead = self.is_electable(replica)
+            || self.rules.injects(Bug::PreferredFromAnywhere) && self.is_active(replica);
+        can_lead && self.reluctance(replica) == Reluctance::None
+    }
+
+    /// P14, H5
+    fn reluctance(&self, replica: NodeId) -> Reluctance {
+        match self.rules.injects(Bug::ElectReluctant) {
+            true => Reluctance::None,
+            false => self.brokers.reluctance(replica),
+        }
     }
 
     /// P5: the replica is active, and in the ISR or, if that is empty, in the ELR.

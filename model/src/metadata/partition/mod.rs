@@ -30,6 +30,7 @@ pub use proof::check_registration;
 pub use reassign::{Refused, reassign};
 pub use state::{Partition, effective_min_isr};
 
+use crate::metadata::Reluctance;
 use crate::{BrokerEpoch, EpochEnd, NodeId, TopicPartition};
 
 /// The state of brokers that decisions about partitions need.
@@ -39,6 +40,11 @@ pub trait Brokers {
 
     /// The epoch of the broker's registration, if it has one.
     fn epoch(&self, broker: NodeId) -> Option<BrokerEpoch>;
+
+    /// P14, H5: whether the broker should lead only if no other replica can.
+    fn reluctance(&self, _broker: NodeId) -> Reluctance {
+        Reluctance::None
+    }
 
     /// D2: the broker's log of a partition without a leader.
     fn log_end(&self, _id: TopicPartition, _broker: NodeId) -> LogEnd {

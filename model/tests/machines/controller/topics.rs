@@ -401,7 +401,8 @@ fn min_isr_can_be_set_for_the_cluster_or_a_topic_but_not_for_a_broker() {
     assert_eq!(code("", ConfigOp::Delete), Some(ErrorCode::InvalidConfig));
     assert_eq!(code("", set("3")), None);
     let partition = kraft_model::TopicPartition { topic: TOPIC, partition: 0 };
-    let view = cluster.image().replica_view(partition, 7, true).expect("it exists");
+    let view =
+        cluster.image().replica_view(kraft_model::Shipped, partition, 7, true).expect("it exists");
     assert_eq!((view.min_isr, view.brokers.len(), view.flush_before_ack), (3, 1, true));
 }
 

@@ -58,6 +58,14 @@ pub(crate) enum End {
     Node(NodeId),
 }
 
+/// The direction of a stream's bytes. A new connection needs both.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Way {
+    In,
+    Out,
+    Either,
+}
+
 /// The faults of this node. Without any, streams and requests only check one `Option`.
 #[derive(Clone, Default)]
 pub struct Faults {
@@ -178,6 +186,8 @@ impl Shared {
             if !orders.unreachable.contains(&self.me) {
                 state.closed.clear();
             }
+            let sync_delay = orders.sync_delays.get(&self.me).copied().unwrap_or(0);
+            kraft_storage::fs::delay_syncs(Duration::from_millis(sync_delay));
             self.is_active.store(orders.has_any(), Ordering::Relaxed);
             state.orders = orders;
             std::mem::take(&mut state.waiting)
@@ -191,13 +201,22 @@ impl Shared {
     /// Whether nothing passes between this node and `end`. If so, the task of `cx` is woken when the
     /// orders change.
     fn closes(&self, end: Option<End>, cx: Option<&Context<'_>>) -> bool {
+        self.closes_way(end, Way::Either, cx)
+    }
+
+    /// The same for one direction.
+    fn closes_way(&self, end: Option<End>, way: Way, cx: Option<&Context<'_>>) -> bool {
         if !self.is_active.load(Ordering::Relaxed) {
             return false;
         }
         let mut state = self.state();
         let is_closed = match end {
             Some(End::Client) => state.orders.unreachable.contains(&self.me),
-            Some(End::Node(peer)) => state.orders.cuts(self.me, peer.0),
+            Some(End::Node(peer)) => match way {
+                Way::In => state.orders.drops(peer.0, self.me),
+                Way::Out => state.orders.drops(self.me, peer.0),
+                Way::Either => state.orders.cuts(self.me, peer.0),
+            },
             None => false,
         };
         if let Some(cx) = cx.filter(|_| is_closed) {

@@ -27,6 +27,12 @@ pub struct Orders {
     pub unreachable: BTreeSet<i32>,
     /// By how many milliseconds later everything arrives at a node.
     pub delays: BTreeMap<i32, u64>,
+    /// Nothing from the first node arrives at the second one.
+    #[serde(default)]
+    pub one_way_cuts: BTreeSet<(i32, i32)>,
+    /// By how many milliseconds longer each sync of a node takes.
+    #[serde(default)]
+    pub sync_delays: BTreeMap<i32, u64>,
     pub answers: Vec<Answer>,
     /// W3
     #[serde(default)]
@@ -193,6 +199,8 @@ impl Orders {
         !(self.cuts.is_empty()
             && self.unreachable.is_empty()
             && self.delays.is_empty()
+            && self.one_way_cuts.is_empty()
+            && self.sync_delays.is_empty()
             && self.answers.is_empty()
             && self.holds.is_empty())
     }
@@ -201,11 +209,18 @@ impl Orders {
     pub fn heal(&mut self) {
         (self.cuts, self.unreachable, self.delays, self.answers, self.executed, self.holds) =
             Default::default();
+        self.one_way_cuts.clear();
+        self.sync_delays.clear();
     }
 
-    /// Whether the link between two nodes is cut.
+    /// Whether the link between two nodes is cut in any direction.
     pub fn cuts(&self, one: i32, other: i32) -> bool {
-        self.cuts.contains(&(one.min(other), one.max(other)))
+        self.drops(one, other) || self.drops(other, one)
+    }
+
+    /// Whether nothing from the first node arrives at the second one.
+    pub fn drops(&self, from: i32, to: i32) -> bool {
+        self.cuts.contains(&(from.min(to), from.max(to))) || self.one_way_cuts.contains(&(from, to))
     }
 
     /// A line for each fault.
@@ -214,9 +229,18 @@ impl Orders {
             self.cuts.iter().map(|(one, other)| format!("nodes {one} and {other} are cut off"));
         let unreachable = self.unreachable.iter().map(|id| format!("no client reaches node {id}"));
         let delays = self.delays.iter().map(|(id, ms)| format!("node {id} is slow: {ms} ms"));
+        let one_way_cuts = self
+            .one_way_cuts
+            .iter()
+            .map(|(from, to)| format!("nothing from node {from} reaches node {to}"));
+        let sync_delays = self
+            .sync_delays
+            .iter()
+            .map(|(id, ms)| format!("the disk of node {id} is slow: {ms} ms"));
         let answers = self.answers.iter().map(ToString::to_string);
         let holds = self.holds.iter().map(ToString::to_string);
-        cuts.chain(unreachable).chain(delays).chain(answers).chain(holds).collect()
+        let network = cuts.chain(one_way_cuts).chain(unreachable).chain(delays);
+        network.chain(sync_delays).chain(answers).chain(holds).collect()
     }
 }
 

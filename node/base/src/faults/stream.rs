@@ -11,7 +11,7 @@ use kraft_platform::Connection;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::late::Late;
-use super::{End, Faults, Shared};
+use super::{End, Faults, Shared, Way};
 
 /// A stream that may be cut or slow. Without orders it is the stream itself.
 pub struct Faulty<S> {
@@ -69,8 +69,8 @@ impl Faults {
 }
 
 impl Line {
-    fn is_cut(&self, cx: &Context<'_>) -> bool {
-        self.shared.closes(self.end.get().copied(), Some(cx))
+    fn is_cut(&self, way: Way, cx: &Context<'_>) -> bool {
+        self.shared.closes_way(self.end.get().copied(), way, Some(cx))
     }
 }
 
@@ -93,7 +93,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Faulty<S> {
     ) -> Poll<io::Result<()>> {
         let Faulty { inner, line } = self.get_mut();
         let Some(line) = line else { return Pin::new(inner).poll_read(cx, buf) };
-        if line.is_cut(cx) {
+        if line.is_cut(Way::In, cx) {
             return Poll::Pending;
         }
         let delay = line.shared.delay();
@@ -107,7 +107,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Faulty<S> {
 impl<S: AsyncWrite + Unpin> Faulty<S> {
     /// The stream itself, unless it is cut.
     pub fn writer(&mut self, cx: &Context<'_>) -> Poll<Pin<&mut S>> {
-        match self.line.as_ref().is_some_and(|line| line.is_cut(cx)) {
+        match self.line.as_ref().is_some_and(|line| line.is_cut(Way::Out, cx)) {
             true => Poll::Pending,
             false => Poll::Ready(Pin::new(&mut self.inner)),
         }

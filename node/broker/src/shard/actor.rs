@@ -93,13 +93,16 @@ impl Shard {
 
     async fn take_turns(mut self, commands: UnboundedReceiver<Envelope>) {
         let mut turns = Turns::new(commands, self.core.config.time_slice);
+        let counter = self.core.outside.disk_jobs.add_shard();
         while let Some(mut turn) = turns.next(self.next_due()).await {
+            counter.count();
             self.core.now = turn.began;
             kraft_peer::witness::with(|witness| witness.shard_turn(self.core.index));
             self.parts.upkeep.begin_turn(&self.core);
             self.parts.produces.begin_turn(&mut self.core);
             for envelope in &mut turn {
                 if let Command::Shutdown(done) = envelope.command {
+                    counter.count();
                     self.parts.produces.send_held(&mut self.core);
                     let Parts { upkeep, metadata, .. } = self.parts;
                     return upkeep.shut_down(&mut self.core, metadata.into_found(), done);
@@ -108,6 +111,7 @@ impl Shard {
                 self.run(|parts, core| parts.handle(core, envelope.command));
             }
             self.end_turn();
+            counter.count();
         }
     }
 

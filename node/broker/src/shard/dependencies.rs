@@ -6,6 +6,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use kraft_base::cluster_clock::ClusterClock;
+use kraft_base::disk_jobs::DiskJobs;
 use kraft_base::faults::Faults;
 use kraft_base::trace::Origin;
 use kraft_model::NodeId;
@@ -82,6 +83,7 @@ pub struct Dependencies {
     /// The process whose machines a trace records.
     pub origin: Origin,
     pub clock: ClusterClock,
+    pub disk_jobs: DiskJobs,
     /// For taps and skipped time.
     pub faults: Faults,
 }

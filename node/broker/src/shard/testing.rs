@@ -114,6 +114,7 @@ fn outside() -> Dependencies {
         broker: Arc::new(NoDependencies),
         origin,
         faults: Default::default(),
+        disk_jobs: Default::default(),
         clock: kraft_base::cluster_clock::ClusterClock::of_this_host(),
     }
 }

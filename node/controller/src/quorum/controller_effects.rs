@@ -97,6 +97,10 @@ impl QuorumActor {
         context: &mut Context<Self>,
     ) {
         self.controller_timers.set(context, timer, after, move |actor, context| {
+            let grace = actor.controller_timers.grace(timer);
+            if let (Timer::Session(_), Some(grace)) = (timer, grace) {
+                return actor.start_controller_timer(timer, grace, context);
+            }
             actor.controller_timers.fired(timer);
             actor.run(Work::Controller(Event::Timeout(timer)), context);
         });

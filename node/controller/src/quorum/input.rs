@@ -83,6 +83,10 @@ pub enum Input {
         by: std::time::Duration,
         answer: tokio::sync::oneshot::Sender<Option<Vec<NodeId>>>,
     },
+    /// H2, H5: the monitor's word on a broker.
+    Diagnosed(metadata::Notice),
+    /// H1: the active controller has stopped to echo this node's pulses.
+    LeaderOverdue,
     /// Q15: the log of this leader lacks this node's commit point.
     NotContinued {
         by: NodeId,
@@ -148,6 +152,10 @@ impl Handler<Input> for QuorumActor {
             Input::Skip { brokers, by, answer } => {
                 drop(answer.send(self.shorten_sessions(&brokers, by, context)))
             }
+            Input::Diagnosed(notice) => {
+                self.run(Work::Controller(metadata::Event::Notice(notice)), context);
+            }
+            Input::LeaderOverdue => self.leader_overdue(context),
             Input::Resign => self.run(Work::Quorum(raft::Event::Resign, None), context),
         }
     }

@@ -52,6 +52,7 @@ use answer_links::AnswerLinks;
 use discovery::VoterDiscovery;
 use invariants::QuorumMark;
 use kraft_base::cluster_clock::ClusterClock;
+use kraft_base::disk_jobs::DiskJobs;
 use kraft_base::limits;
 use kraft_base::timers::Timers;
 use kraft_base::trace::Recorder;
@@ -72,8 +73,8 @@ pub trait Listener: 'static {
     /// The committed metadata was replayed up to `image.end`.
     fn published(&mut self, image: Arc<Image>);
 
-    /// The same for the metrics, also on a node that is no broker.
-    fn measure(&mut self, _: &Image) {}
+    /// The same at once, also if the image is not on the disk yet, and on a node that is no broker.
+    fn committed(&mut self, _: Arc<Image>) {}
 
     /// The next image is from a snapshot. The records between the last image and this one are
     /// unknown.
@@ -119,6 +120,7 @@ pub struct Parts {
     pub listener: Box<dyn Listener>,
     pub recorder: Recorder,
     pub clock: ClusterClock,
+    pub disk_jobs: DiskJobs,
 }
 
 pub struct QuorumActor {
@@ -160,6 +162,7 @@ pub struct QuorumActor {
     continuity: continuity::Continuity,
     clocks: clocks::Clocks,
     files: damage::Files,
+    disk_jobs: DiskJobs,
     /// The endpoints of this controller.
     endpoints: Vec<VoterEndpoint>,
     snapshot_in_progress: bool,
@@ -243,6 +246,7 @@ impl QuorumActor {
             continuity: continuity::Continuity::default(),
             clocks: clocks::Clocks::new(parts.clock),
             files: damage::Files::new(properties, stored),
+            disk_jobs: parts.disk_jobs,
             endpoints,
             snapshot_in_progress: false,
             first_snapshot,

@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use actix::{ActorFutureExt, AsyncContext, Context};
+use kraft_base::disk_jobs::DiskJobs;
 use kraft_base::milestone::Milestone;
 use kraft_model::NodeId;
 use kraft_model::Shipped;
@@ -31,6 +32,7 @@ pub(super) struct NodePlatform<'a> {
     me: NodeId,
     log: &'a mut MetadataLog,
     links: &'a Links,
+    disk_jobs: &'a DiskJobs,
     answer_links: &'a AnswerLinks,
     timers: &'a mut Timers<TimerKey>,
     /// The longest wait of a parked fetch.
@@ -80,8 +82,12 @@ impl NodePlatform<'_> {
     }
 
     fn flush(&mut self) {
-        let job = self.log.flush_job();
-        let write = actix::fut::wrap_future::<_, QuorumActor>(spawn_blocking(move || job.run()));
+        let (job, awaited) = (self.log.flush_job(), self.disk_jobs.begin());
+        let write = spawn_blocking(move || {
+            let _awaited = awaited;
+            job.run()
+        });
+        let write = actix::fut::wrap_future::<_, QuorumActor>(write);
         self.context.spawn(write.map(|done, actor, context| actor.flushed(done, context)));
     }
 }
@@ -96,6 +102,7 @@ impl QuorumActor {
             me: self.me.id,
             log: &mut self.log,
             links: &self.links,
+            disk_jobs: &self.disk_jobs,
             answer_links: &self.answer_links,
             timers: &mut self.timers,
             max_wait: self.config.quorum_fetch_max_wait,

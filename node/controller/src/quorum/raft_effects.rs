@@ -99,8 +99,17 @@ impl QuorumActor {
         };
         let length = timings.length_among(self.rivals(), timer, |most| fastrand::u64(0..=most));
         self.is_starting &= !matches!(timer, Timer::Election(_));
+        self.start_timer(timer, Duration::from_micros(length), context);
+    }
+
+    fn start_timer(&mut self, timer: Timer, after: Duration, context: &mut Context<Self>) {
         let key = TimerKey::from(timer);
-        self.timers.set(context, key, Duration::from_micros(length), move |actor, context| {
+        self.timers.set(context, key, after, move |actor, context| {
+            if let (Timer::Fetch | Timer::CheckQuorum, Some(grace)) =
+                (timer, actor.timers.grace(key))
+            {
+                return actor.start_timer(timer, grace, context);
+            }
             actor.timers.fired(key);
             actor.run(Work::Quorum(Event::Timeout(timer), None), context);
         });
@@ -233,6 +242,24 @@ impl QuorumActor {
         self.up.values().any(|up| up.peer == peer && up.is_proved)
     }
 
+    /// H1: a voter does not wait for its fetch to time out. The others refuse its pre-vote if they still hear the leader (Q4).
+    pub(super) fn leader_overdue(&mut self, context: &mut Context<Self>) {
+        let is_voter = self.quorum.voters().iter().any(|voter| voter.id == self.me.id);
+        let has_own_timeout =
+            self.config.given_text("controller.quorum.fetch.timeout.ms").is_some();
+        if let Some(leader) = self.quorum.leader().filter(|_| is_voter && !has_own_timeout) {
+            self.give_up_on(leader, context);
+        }
+    }
+
+    fn give_up_on(&mut self, controller: NodeId, context: &mut Context<Self>) {
+        self.run(Work::Quorum(Event::PeerGone(controller), None), context);
+        // The link may still be up, or lead to the next process.
+        if self.is_up(controller) {
+            self.run(Work::Quorum(Event::Connected(controller), None), context);
+        }
+    }
+
     pub(super) fn gone(
         &mut self,
         peer: NodeId,
@@ -246,11 +273,7 @@ impl QuorumActor {
             others.for_each(|voter| self.links.dial_now(voter.id));
         }
         if self.is_controller(peer) {
-            self.run(Work::Quorum(Event::PeerGone(peer), None), context);
-            // Only that process is dead. There may already be a link to the next one.
-            if self.is_up(peer) {
-                self.run(Work::Quorum(Event::Connected(peer), None), context);
-            }
+            self.give_up_on(peer, context);
         }
         let event =
             metadata::Event::Notice(metadata::Notice::PeerGone { broker: peer, incarnation });

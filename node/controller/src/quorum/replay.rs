@@ -91,11 +91,10 @@ impl QuorumActor {
 
     fn publish(&mut self) {
         self.links.follow(self.committed(), self.replayed >= self.log.end());
-        if self.config.metrics_listener.is_some() {
-            self.listener.measure(self.controller.committed());
-        }
+        let image = Arc::new(self.committed().clone());
+        self.listener.committed(Arc::clone(&image));
         if self.config.roles.broker || self.needs_images_for_skips() {
-            self.unpublished.push_back(Arc::new(self.committed().clone()));
+            self.unpublished.push_back(image);
             self.publish_flushed();
         }
     }

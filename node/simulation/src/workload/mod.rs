@@ -12,6 +12,7 @@ mod groups;
 mod list_offsets;
 mod metadata;
 mod moving_topic;
+pub(crate) mod prober;
 pub(crate) mod producer;
 mod queue;
 mod recreated_topic;
@@ -75,6 +76,8 @@ pub(crate) struct Shared {
     pub has_busy_administrators: bool,
     /// While the cluster asks for certain voters, the administrators make no other changes.
     pub wanted_voters: Option<Vec<NodeId>>,
+    /// The broker outside the healthy core, while there is one.
+    pub broken_broker: Option<u8>,
     pub history: History,
     /// What the clients of some runs have done, so that totals show a client that does nothing.
     pub done: Counts,
@@ -99,6 +102,7 @@ impl Shared {
             slowness: shape.slowness,
             has_busy_administrators: shape.has_busy_administrators,
             wanted_voters: None,
+            broken_broker: None,
             history: History::default(),
             done: Counts::new(),
             has_had_fast_clock: false,
@@ -192,6 +196,9 @@ pub(crate) async fn run(brokers: Vec<SocketAddr>, shape: Shape, setup: Setup, sh
         start(&shared, producer::run(client("writer"), partition, Rc::clone(&shared)));
     }
     actix_rt::spawn(consumer::run(client("reader"), Rc::clone(&shared)));
+    if setup.has_healthy_core {
+        prober::start_all(&addresses, &shared).await;
+    }
     let is_chosen = |client| fastrand::bool() && setup.has(client);
     if is_chosen("recreated topic") {
         start(&shared, recreated_topic::run(client("scratch"), Rc::clone(&shared)));

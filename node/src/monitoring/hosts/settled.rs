@@ -20,6 +20,8 @@ use tokio::time::{sleep, timeout};
 pub(crate) enum Unsettled {
     #[error("the node is not ready")]
     NotReady,
+    #[error("the broker reaches no node, or others have replaced it")]
+    Replaced,
     #[error("no active controller responds")]
     NoController,
     #[error("the broker does not have all metadata")]

@@ -205,6 +205,7 @@ impl File {
     /// `std` uses F_FULLFSYNC, because fsync leaves data in the drive's cache there.
     #[track_caller]
     pub fn sync_all(&self) -> io::Result<()> {
+        super::delay::wait();
         let synced = match self {
             File::Linux(_) if skips_syncs() => Ok(()),
             File::Linux(file) => counted(file.sync_all()),
@@ -216,6 +217,7 @@ impl File {
     /// As [`File::sync_all`], without times and permissions.
     #[track_caller]
     pub(crate) fn sync_data(&self) -> io::Result<()> {
+        super::delay::wait();
         let synced = match self {
             File::Linux(_) if skips_syncs() => Ok(()),
             File::Linux(file) => counted(file.sync_data()),

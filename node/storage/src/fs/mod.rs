@@ -8,6 +8,7 @@
 //! for a broken disk (see [`retry_for_descriptor`]). Those of [`File`] do not.
 
 pub mod claims;
+mod delay;
 mod file;
 mod linux;
 
@@ -18,6 +19,7 @@ use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use claims::Claims;
+pub use delay::delay_syncs;
 pub use file::{File, OpenFile, Status, syncs};
 pub(crate) use linux::Linux;
 

@@ -9,7 +9,8 @@ use crate::inline::Nodes;
 use crate::limits::Limit;
 use crate::metadata::controller::scope::DecisionContext;
 use crate::metadata::{
-    AutoMove, AutoMoves, Image, LogSize, MoveReason, Partition, ReassignPartition, Record,
+    AutoMove, AutoMoves, Brokers, Image, LogSize, MoveReason, Partition, ReassignPartition, Record,
+    Reluctance,
 };
 use crate::{Bug, NodeId, Rules, TopicPartition};
 
@@ -86,7 +87,7 @@ impl<R: Rules> Round<'_, R> {
 
     fn hosts(&self, closed: &[NodeId]) -> Vec<Host> {
         let hosts = self.image.brokers.values().map(|it| {
-            let standing = match it.is_active() && !closed.contains(&it.id) {
+            let standing = match self.takes_replicas(it.id) && !closed.contains(&it.id) {
                 true => Standing::Open,
                 false if self.dead.contains(&it.id) => Standing::Leaving,
                 false => Standing::Closed,
@@ -94,6 +95,11 @@ impl<R: Rules> Round<'_, R> {
             Host { id: it.id, rack: it.rack.clone(), standing }
         });
         hosts.collect()
+    }
+
+    /// P14
+    fn takes_replicas(&self, broker: NodeId) -> bool {
+        self.image.is_active(broker) && self.image.reluctance(broker) == Reluctance::None
     }
 
     fn log(&self, broker: NodeId, id: TopicPartition) -> Option<&LogSize> {
@@ -224,7 +230,8 @@ impl<R: Rules> Outlook<'_, R> {
         } else {
             self.round.size(id, partition)
         };
-        self.room.iter().filter(move |(_, room)| **room >= size.into()).map(|(broker, _)| *broker)
+        let with_room = self.room.iter().filter(move |(_, room)| **room >= size.into());
+        with_room.map(|(broker, _)| *broker).filter(|broker| self.round.takes_replicas(*broker))
     }
 
     /// Reassigns the partition as the planner has it.

@@ -4,7 +4,7 @@ mod fetch;
 mod jobs;
 mod shares;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 use std::time::Instant;
 
@@ -124,7 +124,7 @@ pub(crate) enum ReplicationCommand {
 
 pub(crate) enum UpkeepCommand {
     /// A commit of the journal has ended for these logs.
-    Committed(Vec<FlushedLog<Committed>>),
+    Committed(Arc<Path>, Vec<FlushedLog<Committed>>),
     /// The group with this number has synced its logs' segments.
     Flushed {
         number: u64,

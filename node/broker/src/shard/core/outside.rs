@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use actix::ArbiterHandle;
 use kraft_base::cluster_clock::ClusterClock;
 use kraft_base::controller_requests::ControllerRequest;
-
+use kraft_base::disk_jobs::DiskJobs;
 use kraft_model::{BrokerEpoch, NodeId, TopicPartition};
 use kraft_peer::{Message, Repair};
 use kraft_records::Records;
@@ -24,6 +24,7 @@ pub(crate) struct Outside {
     pub broker: Arc<dyn BrokerEvents>,
     pub router: Arc<ReplicationRouter>,
     pub clock: ClusterClock,
+    pub disk_jobs: DiskJobs,
     pub aging: Aging,
     /// The time of share partitions.
     pub stopwatch: Stopwatch,
@@ -35,8 +36,10 @@ pub(crate) struct Outside {
 
 impl Outside {
     pub(super) fn new(common: &Common) -> Outside {
-        let Dependencies { peers, controller, broker, clock, .. } = common.outside.clone();
+        let Dependencies { peers, controller, broker, clock, disk_jobs, .. } =
+            common.outside.clone();
         Outside {
+            disk_jobs,
             peers,
             broker,
             router: Arc::clone(&common.router),

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use kraft_base::limits::SLICE_PAUSE;
 use kraft_model::collect::CollectByInsert;
-use kraft_model::{TopicId, TopicPartition};
+use kraft_model::{Shipped, TopicId, TopicPartition};
 use kraft_storage::{FoundLog, Stray};
 
 use super::command::{Command, MetadataCommand, ShardDelta};
@@ -186,8 +186,12 @@ impl Metadata {
         let (_, settings) = self.backlog.settings.get_or_insert_with(|| {
             (id.topic, Arc::new(Settings::of(&topic, &core.image, &core.config)))
         });
-        let view =
-            Box::new(core.image.replica_view(id, min_isr, settings.log.flushes_before_ack)?);
+        let view = Box::new(core.image.replica_view(
+            Shipped,
+            id,
+            min_isr,
+            settings.log.flushes_before_ack,
+        )?);
         Some(ChangedPartition { id, topic, settings: Arc::clone(settings), view })
     }
 }

@@ -1,11 +1,13 @@
 //! Flushes logs: by a commit of the journal if that has their records, and otherwise by syncing their segments.
 //!
-//! One commit runs at a time, and the next one is collected meanwhile. `segment_syncs` has the other way.
+//! One commit runs at a time in each log directory, and the next one is collected meanwhile. `segment_syncs` has the other way.
 
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::sync::Arc;
 
 use kraft_model::TopicPartition;
 use kraft_model::log::Log;
@@ -25,11 +27,15 @@ use crate::shard::durability::Durability;
 pub(super) struct Flushes {
     /// The logs that wait for the next commit.
     uncommitted: BTreeSet<TopicPartition>,
-    commit: Option<Running>,
+    /// By the log directory. One that hangs must not hold up the others.
+    commits: BTreeMap<Arc<Path>, Running>,
     pub segments: SegmentSyncs,
     /// The consequence of the worst failure so far.
     durability: Durability,
 }
+
+/// A partition, the number of its log, and the job for it.
+type LogCommit = (TopicPartition, u64, CommitJob);
 
 /// A commit whose result has not been handled yet.
 enum Running {
@@ -65,10 +71,12 @@ impl Flushes {
 
     /// Waits for the running jobs. Returns the worst result of all flushes.
     pub(super) async fn end(self) -> Durability {
-        let Flushes { commit, segments, mut durability, .. } = self;
+        let Flushes { commits, segments, mut durability, .. } = self;
         let mut threads = segments.into_threads();
-        if let Some(Running::OnThread(thread)) = commit {
-            threads.push(thread);
+        for commit in commits.into_values() {
+            if let Running::OnThread(thread) = commit {
+                threads.push(thread);
+            }
         }
         for thread in threads {
             // A job that has panicked has not flushed.
@@ -81,24 +89,42 @@ impl Flushes {
 impl Upkeep {
     /// Starts the next jobs on threads that may wait for the disk.
     pub(crate) fn start_flush(&mut self, core: &mut Core) {
-        if self.flushes.commit.is_none() && !self.flushes.uncommitted.is_empty() {
-            self.start_commit(core);
+        for (directory, jobs) in self.next_commits(core) {
+            self.start_commit(core, directory, jobs);
         }
         self.flushes.segments.start(core);
     }
 
-    fn start_commit(&mut self, core: &Core) {
-        let mut jobs = Vec::with_capacity(self.flushes.uncommitted.len());
-        for id in std::mem::take(&mut self.flushes.uncommitted) {
+    /// Takes the waiting logs of the directories in which no commit runs.
+    fn next_commits(&mut self, core: &Core) -> BTreeMap<Arc<Path>, Vec<LogCommit>> {
+        let mut commits: BTreeMap<Arc<Path>, Vec<LogCommit>> = BTreeMap::new();
+        let Flushes { uncommitted, commits: running, .. } = &mut self.flushes;
+        if running.len() >= core.config.log_dirs.len() {
+            return commits;
+        }
+        let must_wait = |id: &TopicPartition| {
+            core.slots.get(id).is_some_and(|slot| running.contains_key(&slot.directory))
+        };
+        let ready = Vec::from_iter(uncommitted.extract_if(.., |id| !must_wait(id)));
+        for id in ready {
             let Some(slot) = core.slots.get(&id) else { continue };
             match slot.log.commit_job() {
-                Some(job) => jobs.push((id, slot.log.number(), job)),
+                Some(job) => {
+                    let jobs = commits.entry(Arc::clone(&slot.directory)).or_default();
+                    jobs.push((id, slot.log.number(), job));
+                }
                 None => self.flushes.want(id, &slot.log),
             }
         }
+        commits
+    }
+
+    fn start_commit(&mut self, core: &Core, directory: Arc<Path>, jobs: Vec<LogCommit>) {
         let waits_for_disk = jobs.iter().any(|(.., job)| job.waits_for_disk());
-        let handle = core.handle.clone();
+        let (handle, committed_in) = (core.handle.clone(), Arc::clone(&directory));
+        let awaited = waits_for_disk.then(|| core.outside.disk_jobs.begin());
         let commit = move || {
+            let _awaited = awaited;
             let run = |(id, log, job): (_, _, CommitJob)| FlushedLog {
                 id,
                 log,
@@ -106,19 +132,25 @@ impl Upkeep {
             };
             let group: Vec<_> = jobs.into_iter().map(run).collect();
             let worst = Durability::of_group(&group);
-            handle.deliver(Command::Upkeep(UpkeepCommand::Committed(group)));
+            handle.deliver(Command::Upkeep(UpkeepCommand::Committed(committed_in, group)));
             worst
         };
-        self.flushes.commit = Some(if waits_for_disk {
+        let running = if waits_for_disk {
             Running::OnThread(kraft_platform::spawn_blocking(commit))
         } else {
             commit();
             Running::Over
-        });
+        };
+        self.flushes.commits.insert(directory, running);
     }
 
-    pub(super) fn committed(&mut self, core: &mut Core, group: Vec<FlushedLog<Committed>>) {
-        self.flushes.commit = None;
+    pub(super) fn committed(
+        &mut self,
+        core: &mut Core,
+        directory: &Path,
+        group: Vec<FlushedLog<Committed>>,
+    ) {
+        self.flushes.commits.remove(directory);
         for FlushedLog { id, log, result } in group {
             // If the partition was removed and added again, it has another log, and this result does not count.
             let slot = core.slots.get_mut(&id).filter(|slot| slot.log.number() == log);

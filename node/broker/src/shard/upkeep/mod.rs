@@ -71,7 +71,7 @@ impl Upkeep {
 
     pub(crate) fn handle(&mut self, core: &mut Core, command: UpkeepCommand) {
         match command {
-            UpkeepCommand::Committed(group) => self.committed(core, group),
+            UpkeepCommand::Committed(directory, group) => self.committed(core, &directory, group),
             UpkeepCommand::Flushed { number, group } => self.flushed(core, number, group),
             UpkeepCommand::JournalTurned => self.free_journal(core),
             UpkeepCommand::DeleteRecords(question) => self.delete_records(core, question),

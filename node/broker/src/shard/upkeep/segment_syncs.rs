@@ -128,7 +128,9 @@ impl SegmentSyncs {
         self.started += 1;
         let (number, handle) = (self.started, core.handle.clone());
         let logs = jobs.iter().map(|(id, ..)| *id).collect();
+        let awaited = (urgency == Urgency::Awaited).then(|| core.outside.disk_jobs.begin());
         let thread = kraft_platform::spawn_blocking(move || {
+            let _awaited = awaited;
             let run = |(id, log, job): (_, _, FlushJob)| FlushedLog {
                 id,
                 log,

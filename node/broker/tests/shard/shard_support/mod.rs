@@ -115,6 +115,7 @@ impl Cluster {
         let home = self.homes[&broker].path();
         let outside = Dependencies {
             faults: Default::default(),
+            disk_jobs: Default::default(),
             peers: Arc::new(Wire { from: broker, shared: Arc::downgrade(&self.shared) }),
             controller: Arc::new(Granting(Arc::downgrade(&self.shared))),
             broker: Arc::new(Watch(Arc::downgrade(&self.shared))),

@@ -6,7 +6,7 @@ use std::path::Path;
 use kraft_model::metadata::FormatLevel;
 
 /// The number of files of each format level. A released level gets no more, because its release could not read them.
-const FILES: [usize; FormatLevel::NEWEST.0 as usize] = [63, 24, 4, 8, 3, 2, 6, 1, 9, 2];
+const FILES: [usize; FormatLevel::NEWEST.0 as usize] = [63, 24, 4, 8, 3, 2, 6, 1, 9, 2, 1];
 
 /// Compares `bytes` with the file of this name, in the folder of the level that has introduced it.
 pub fn golden(folder: &str, name: &str, bytes: &[u8]) {

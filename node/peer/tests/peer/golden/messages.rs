@@ -12,6 +12,7 @@ use kraft_model::metadata::{
     PartitionChange, PartitionRecord, Record, Refusal, RegisterBroker, RegisterController, Request,
     ResourceKind, Response, ScramCredential, ScramMechanism, SecurityProtocol, TopicCreated,
 };
+use kraft_model::monitor::{Delay, DiskReport, Pulse, Report};
 use kraft_model::quota::{Entity, Name, QuotaKind, Rate};
 use kraft_model::raft::{self, SnapshotId, Vote, VoterChange, VoterChangeError};
 use kraft_model::replica::{FetchOutcome, FetchPosition, Marker, Objection, ShorterLog};
@@ -374,6 +375,7 @@ fn messages() -> Vec<(String, Message)> {
         ("ping", Message::Ping),
         ("pong", Message::Pong),
         ("not-continued", Message::NotContinued(super::requests::COMMIT_POINT)),
+        ("pulse", Message::Pulse(pulse())),
     ];
     let quorum = quorum_messages()
         .into_iter()
@@ -542,4 +544,13 @@ fn attached_records_that_are_no_whole_batches_are_refused() {
     let mut last_offset = good.bytes.to_vec();
     last_offset[..8].copy_from_slice(&i64::MAX.to_be_bytes());
     assert!(refused(last_offset), "its end would be no number");
+}
+
+fn pulse() -> Pulse {
+    let report = Report {
+        delayed: vec![(NodeId(4), Delay::Late), (NodeId(5), Delay::Overdue)],
+        disk: DiskReport::Delayed(Delay::Late),
+        has_own_timeouts: true,
+    };
+    Pulse { tick: 9, echo: Some(7), report, set_aside_at: Some(Offset(120)) }
 }

@@ -278,6 +278,16 @@ public final class Kafka implements AutoCloseable {
         run("cut", which.argument, "--clients");
     }
 
+    /** Drops what one node sends to another. */
+    public void cutOneWay(int from, int to) {
+        run("cut", String.valueOf(from), String.valueOf(to), "--one-way");
+    }
+
+    /** Each sync of this node takes longer. */
+    public void slowDisk(Which which, Duration delay) {
+        run("slow", which.argument, delay.toMillis() + "ms", "--disk");
+    }
+
     /** Everything arrives later at this node. */
     public void slow(int node, Duration delay) {
         slow(Which.node(node), delay);

@@ -1,0 +1,100 @@
+//! Follows a new leader or coordinator while the old one is silent. Otherwise a request would wait for its whole timeout.
+
+use std::future::pending;
+use std::time::Duration;
+
+use tokio::time::sleep;
+
+use crate::error::ClientError;
+use crate::metadata::{Broker, TopicMetadata};
+use crate::routing::Client;
+
+/// A response that is so much later than expected is a reason to ask another broker, and to ask again.
+const SECOND_OPINION: Duration = Duration::from_millis(400);
+
+impl Client {
+    /// As [`Client::refresh_topic`], for clients that cannot go on without the leaders. It does not rely on a broker that is
+    /// silent or knows none: that one may be cut off from the cluster.
+    pub(crate) async fn refresh_leaders(&self, topic: &str) -> Result<TopicMetadata, ClientError> {
+        let asked = self.any().await?.address().to_owned();
+        let second_opinion = async {
+            sleep(SECOND_OPINION).await;
+            if self.doubt(&asked)
+                && let Ok(found) = self.refresh_topic(topic).await
+            {
+                return found;
+            }
+            pending().await
+        };
+        tokio::select! {
+            first = self.refresh_topic(topic) => first.inspect(|found| {
+                if found.partitions.iter().any(|partition| partition.leader.is_none()) {
+                    self.doubt(&asked);
+                }
+            }),
+            found = second_opinion => Ok(found),
+        }
+    }
+
+    /// Runs a `request` to the leader of these partitions, which may take the `expected` time. It fails early if one of them
+    /// has got another leader.
+    pub(crate) async fn while_it_leads<T>(
+        &self,
+        leader: i32,
+        (topic, partitions): (&str, &[i32]),
+        expected: Duration,
+        request: impl Future<Output = Result<T, ClientError>>,
+    ) -> Result<T, ClientError> {
+        let epochs = self.cached_epochs(topic, partitions);
+        let has_moved = async || {
+            let Ok(found) = self.refresh_leaders(topic).await else { return false };
+            // The broker that has answered may have older metadata than this client.
+            epochs.iter().any(|&(index, epoch)| {
+                found.partition(index).is_some_and(|now| {
+                    now.leader_epoch > epoch && now.leader.is_some_and(|next| next != leader)
+                })
+            })
+        };
+        let address = self.address_of(leader).await?;
+        self.unless_replaced(&address, expected, has_moved, request).await
+    }
+
+    /// The same for a request to the coordinator of a group.
+    pub(crate) async fn while_it_coordinates<T>(
+        &self,
+        coordinator: &Broker,
+        group: &str,
+        request: impl Future<Output = Result<T, ClientError>>,
+    ) -> Result<T, ClientError> {
+        let has_moved =
+            async || self.coordinator(group).await.is_ok_and(|now| now.id != coordinator.id);
+        self.unless_replaced(&coordinator.address(), Duration::ZERO, has_moved, request).await
+    }
+
+    async fn unless_replaced<T, Moved: Future<Output = bool>>(
+        &self,
+        address: &str,
+        expected: Duration,
+        has_moved: impl Fn() -> Moved,
+        request: impl Future<Output = Result<T, ClientError>>,
+    ) -> Result<T, ClientError> {
+        let replacement = async {
+            sleep(expected).await;
+            loop {
+                sleep(SECOND_OPINION).await;
+                if self.doubt(address) && has_moved().await {
+                    return;
+                }
+            }
+        };
+        tokio::select! {
+            biased;
+            response = request => response,
+            () = Box::pin(replacement) => {
+                let reason = "it does not respond, and another broker has replaced it";
+                self.close_connections(address, reason);
+                Err(ClientError::Closed { address: address.to_owned(), reason: reason.to_owned() })
+            }
+        }
+    }
+}
