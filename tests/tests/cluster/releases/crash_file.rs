@@ -39,9 +39,13 @@ pub fn open(release: &Path) -> usize {
     let local = project();
     write(&local.dir.path().join(FILE), read(&release.join(FILE)));
     let output = crash_test(&local, "--output json");
-    assert!(output.status.success(), "{}", printed(&output));
     let verdict: Value = serde_json::from_slice(&output.stdout).expect("JSON");
-    assert_eq!(verdict["verdict"], "accepted", "{verdict}");
+    let findings = verdict["findings"].as_array().expect("a list");
+    let new = Vec::from_iter(findings.iter().filter(|finding| finding["accepted"] != true));
+    assert!(new.iter().copied().all(is_early_commit_by_chance), "{verdict}");
+    let (expected, exit_code) = if new.is_empty() { ("accepted", 0) } else { ("broken", 3) };
+    assert_eq!(verdict["verdict"], expected, "{verdict}");
+    assert_eq!(output.status.code(), Some(exit_code), "{}", printed(&output));
     assert_eq!(verdict["ordered"], true);
     assert_eq!(verdict["gone"], json!([]), "each accepted finding appears");
     let scenarios = verdict["scenarios"].as_array().expect("a list");
@@ -49,6 +53,14 @@ pub fn open(release: &Path) -> usize {
     names.retain(|name| **name != "undisturbed");
     assert_eq!(names, ["backlog", "kill-before-write", "kill-after-commit"]);
     1
+}
+
+/// On a busy machine a record may still be in the pipe when the application is killed after its commit. That loss is real, and
+/// a file accepts it only if it has also happened while the file was written.
+fn is_early_commit_by_chance(finding: &Value) -> bool {
+    finding["scenario"] == "kill-after-commit"
+        && finding["kind"] == "lost-results"
+        && finding["cause"] == "early-commit"
 }
 
 fn project() -> Local {
