@@ -170,7 +170,7 @@ impl Metrics {
 
     fn registry(&self, shows_names: bool) -> Registry {
         let mut registry = Registry::with_prefix("kraft");
-        let gauges: [(&str, &str, &Gauge); 9] = [
+        let gauges: [(&str, &str, &Gauge); 10] = [
             ("quorum_epoch", "Epoch of the controller quorum", &self.quorum_epoch),
             ("format_level", "Format level of the cluster", &self.format_level),
             (

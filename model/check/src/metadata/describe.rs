@@ -89,6 +89,8 @@ fn news(notice: Notice) -> String {
         Notice::Unlinked { node, .. } => format!("node {node}, which is no member, is away"),
         Notice::Voters { voters, .. } => format!("the voters are {}", nodes(&voters)),
         Notice::CheckBalance(_) => "the balancer is due".to_owned(),
+        Notice::Suspect { broker, .. } => format!("broker {broker} is broken"),
+        Notice::Recovered { broker } => format!("broker {broker} works again"),
     }
 }
 

@@ -52,6 +52,7 @@ impl Peers {
                 self.links.retain(|&id, &mut process| (id, process) != (broker, incarnation));
             }
             Notice::Linked { .. } | Notice::Unlinked { .. } | Notice::CheckBalance(_) => {}
+            Notice::Suspect { .. } | Notice::Recovered { .. } => {}
             Notice::Voters { is_dynamic, .. } => self.is_dynamic = is_dynamic,
         }
     }

@@ -105,7 +105,9 @@ impl Upkeep {
         let must_wait = |id: &TopicPartition| {
             core.slots.get(id).is_some_and(|slot| running.contains_key(&slot.directory))
         };
-        let ready = Vec::from_iter(uncommitted.extract_if(.., |id| !must_wait(id)));
+        let (waiting, ready): (BTreeSet<_>, _) =
+            std::mem::take(uncommitted).into_iter().partition(must_wait);
+        *uncommitted = waiting;
         for id in ready {
             let Some(slot) = core.slots.get(&id) else { continue };
             match slot.log.commit_job() {
