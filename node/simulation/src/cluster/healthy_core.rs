@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kraft_config::coordinators::CoordinatorKind;
+use kraft_config::CoordinatorKind;
 use kraft_model::NodeId;
 
 use super::{Cluster, Failure};
@@ -120,8 +120,8 @@ impl Cluster {
     fn break_for_good(&mut self, id: u8, fault: LastingFault) {
         let (network, shape, here) = (&self.network, &self.shape, address(id));
         let others = Vec::from_iter((1..=shape.nodes()).filter(|other| *other != id));
-        let brokers = others.iter().filter(|other| shape.brokers.contains(other));
-        let controllers = others.iter().filter(|other| shape.controllers.contains(other));
+        let brokers = others.iter().filter(|other| shape.brokers.contains(*other));
+        let controllers = others.iter().filter(|other| shape.controllers.contains(*other));
         let cut = |other: &u8| {
             network.cut(here, address(*other));
             network.cut(address(*other), here);
