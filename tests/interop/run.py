@@ -254,7 +254,7 @@ def java(cluster, lines):
         features = json.loads(cluster.kraft("features", "describe", "--output", "json"))
         same([it["level"] for it in features if it["name"] == "transaction.version"], [level], f"kafka-features {verb}")
     rows = [row.split() for row in tool("FeatureCommand", *server, "describe").decode().splitlines()]
-    same([row[7] for row in rows if row[1] == "kraft.format"], ["10"], "kafka-features describe")
+    same([row[7] for row in rows if row[1] == "kraft.format"], ["11"], "kafka-features describe")
     tool("TopicCommand", *server, "--alter", "--topic", "java", "--partitions", "2")
     print("  ok: kafka-topics --alter")
     segment = next(iter(sorted(cluster.dir.rglob("java-0/*.log"))))

@@ -322,6 +322,7 @@ async fn foreground(
         };
         if is_ready {
             cluster::await_new_ports(cluster, &start.changes).await;
+            cluster::raise_level(&options.dir, cluster).await;
             display.borrow_mut().warn(&whole::warnings(&options.dir, cluster));
             let losses = start.losses(cluster).await;
             display.borrow_mut().warn(&losses);
@@ -376,6 +377,7 @@ async fn detach(
         }
     })?;
     cluster::await_new_ports(cluster, &start.changes).await;
+    cluster::raise_level(&options.dir, cluster).await;
     whole::warn(&options.dir, cluster);
     start.losses(cluster).await.lines().for_each(output::notice);
     if let Err(failure) = args.new.populate(&options.dir, cluster).await {

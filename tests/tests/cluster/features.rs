@@ -13,7 +13,7 @@ fn level(local: &Local, name: &str) -> i64 {
 fn a_new_cluster_has_the_newest_level_and_keeps_a_lowered_transaction_version() {
     let local = Local::up(&["--controllers", "1", "--brokers", "2"]);
     let levels = [
-        ("kraft.format", 10),
+        ("kraft.format", 11),
         ("kraft.version", 1),
         ("group.version", 1),
         ("share.version", 1),
@@ -24,7 +24,7 @@ fn a_new_cluster_has_the_newest_level_and_keeps_a_lowered_transaction_version() 
     levels
         .into_iter()
         .for_each(|(name, expected)| assert_eq!(level(&local, name), expected, "{name}"));
-    let same = json!([{"name": "kraft.format", "from": 10, "to": 10}]);
+    let same = json!([{"name": "kraft.format", "from": 11, "to": 11}]);
     assert_eq!(local.json(&["features", "upgrade"]), same);
     let (code, error) = local.failure(&["features", "upgrade", "transaction.version=1"]);
     assert!(code == 1 && error.contains("needs a downgrade"), "{error}");
@@ -53,18 +53,18 @@ fn every_directory_has_the_level_and_a_release_without_it_changes_nothing() {
     let copy = copy.to_string_lossy();
     local.run(&["storage", "format", "-t", cluster, "-c", "node.properties", "--restore", &copy]);
     let text = std::fs::read_to_string(restored.join("meta.properties")).expect("it is formatted");
-    assert!(text.contains("kraft.format=10\n"), "{text}");
+    assert!(text.contains("kraft.format=11\n"), "{text}");
 
     for node in ["node-1", "node-2"].map(|name| local.cluster_dir().join(name)) {
         let (meta, lock) = (node.join("data/meta.properties"), node.join("data/.lock"));
         let text = std::fs::read_to_string(&meta).expect("it is formatted");
-        assert!(text.contains("kraft.format=10\n"), "{text}");
-        std::fs::write(&meta, text.replace("format=10", "format=11")).expect("it is writable");
+        assert!(text.contains("kraft.format=11\n"), "{text}");
+        std::fs::write(&meta, text.replace("format=11", "format=12")).expect("it is writable");
         std::fs::remove_file(&lock).expect("the node has run");
         let config = node.join("node.properties");
         let (code, error) = local.failure(&["node", "--config", &config.to_string_lossy()]);
         assert!(
-            code == 1 && error.contains("format level 11, and this release reads levels up to 10"),
+            code == 1 && error.contains("format level 12, and this release reads levels up to 11"),
             "{error}"
         );
         assert!(!lock.exists());

@@ -54,6 +54,7 @@ mod names;
 mod new_ports;
 mod no_majority;
 mod ordered_faults;
+mod outages;
 mod panics;
 mod peer_logins;
 mod permissions;

@@ -1,8 +1,8 @@
 //! The tables of docs/configuration.md are those of the code. `KRAFT_TEST_BLESS=1` writes them.
 
 use kraft_model::metadata::config::{
-    BALANCER_BROKERS, BALANCER_MOVES, Change, GROUP_KEYS, HIDDEN_TOPIC_KEYS, Kind, MIRROR_SOURCE,
-    NODE_KEYS, NodeKey, REMOVED_TOPIC_KEYS, ResourceKey, TOPIC_KEYS, TopicKey, node_keys,
+    CLUSTER_STATE_KEYS, Change, GROUP_KEYS, HIDDEN_TOPIC_KEYS, Kind, MIRROR_SOURCE, NODE_KEYS,
+    NodeKey, REMOVED_TOPIC_KEYS, ResourceKey, TOPIC_KEYS, TopicKey, node_keys,
 };
 
 use super::{read, root};
@@ -33,7 +33,7 @@ const SUBJECTS: &[(&str, &[&str])] = &[
     ("quotas", &["quota.", "controller.quota."]),
     ("registry", &["schema."]),
     ("monitoring", &["metrics.", "audit.", "trace."]),
-    ("internal", &[BALANCER_MOVES, BALANCER_BROKERS]),
+    ("internal", &CLUSTER_STATE_KEYS),
 ];
 
 fn table(head: &str, rows: impl Iterator<Item = Vec<String>>) -> String {

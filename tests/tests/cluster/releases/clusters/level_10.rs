@@ -20,12 +20,15 @@ const LISTED: &str = "listed.json";
 /// The address of the cluster replaces this one in the profiles.
 const RECORDED_SERVER: &str = "127.0.0.1:1";
 
-/// Each node has stamped its directory with the level, whichever release has formatted it.
+/// Each node has stamped its directory with the program's newest level, whichever release has formatted it.
 pub fn assert_is_stored(local: &Local) {
+    let version = String::from_utf8(local.run(&["version"])).expect("text");
+    let (_, newest) = version.split_once("format level ").expect("it names the level");
+    let newest = String::from_iter(newest.chars().take_while(char::is_ascii_digit));
     for node in 1..=3 {
         let data = local.cluster_dir().join(format!("node-{node}/data"));
         let meta = read(&data.join("meta.properties"));
-        assert!(meta.contains("kraft.format=10") && meta.contains("kraft.crc32c="), "{meta}");
+        assert!(meta.contains(&format!("kraft.format={newest}\n")) && meta.contains("kraft.crc32c="), "{meta}");
         assert!(data.join("__cluster_metadata-0/commit-point").exists());
     }
 }
