@@ -28,7 +28,10 @@ pub fn assert_is_stored(local: &Local) {
     for node in 1..=3 {
         let data = local.cluster_dir().join(format!("node-{node}/data"));
         let meta = read(&data.join("meta.properties"));
-        assert!(meta.contains(&format!("kraft.format={newest}\n")) && meta.contains("kraft.crc32c="), "{meta}");
+        assert!(
+            meta.contains(&format!("kraft.format={newest}\n")) && meta.contains("kraft.crc32c="),
+            "{meta}"
+        );
         assert!(data.join("__cluster_metadata-0/commit-point").exists());
     }
 }
