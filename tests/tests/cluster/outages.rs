@@ -1,4 +1,4 @@
-//! One broker is broken and stays so. `tests/bench/outages.py` measures how long writes stop.
+//! One broker is broken and stays so. `tests/hosts/outages.py` measures how long writes stop.
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::Ipv4Addr;
