@@ -10,7 +10,7 @@
 //!                                   Notice::Suspect, Notice::Recovered for the controller machine
 //! ```
 //!
-//! Time is counted in [ticks](TICK) that a node has lived through, so a suspended machine loses none. No guarantee depends
+//! Time is counted in [ticks](TICK_MS) that a node has lived through, so a suspended machine loses none. No guarantee depends
 //! on this module: a wrong suspicion costs a change of leaders, and never a record.
 
 mod diagnosis;
@@ -20,5 +20,5 @@ mod pulse;
 mod redirect;
 
 pub use observer::{DiskWaits, Monitor, Outcome, Surroundings};
-pub use pulse::{Delay, DiskReport, Pulse, Report, TICK, Ticks};
+pub use pulse::{Delay, DiskReport, Pulse, Report, TICK_MS, Ticks};
 pub use redirect::without_leaderships;

@@ -13,6 +13,9 @@ use super::pulse::{Delay, DiskReport, Pulse, Report, Ticks};
 const ECHO_LATE: Ticks = 4;
 const ECHO_OVERDUE: Ticks = 7;
 
+/// The age of all echoes at which a broker sends its clients on. Any earlier, the others would still send them back.
+const CUT_OFF: Ticks = 10;
+
 /// The age of a sync.
 const SYNC_LATE: Ticks = 3;
 const SYNC_OVERDUE: Ticks = 6;
@@ -90,6 +93,13 @@ impl Watched {
         match self.echoed {
             Some(echoed) => delay_by_age(now - echoed, ECHO_LATE, ECHO_OVERDUE),
             None => delay_by_age(now - self.since, 0, FIRST_ECHO),
+        }
+    }
+
+    fn is_out_of_reach(&self, now: Ticks) -> bool {
+        match self.echoed {
+            Some(echoed) => now - echoed >= CUT_OFF,
+            None => now - self.since >= FIRST_ECHO,
         }
     }
 }
@@ -247,9 +257,8 @@ impl<R: Rules> Monitor<R> {
 
     /// H6: no node responds, and some broker that may still run could have taken over.
     fn is_cut_off(&self) -> bool {
-        let is_overdue = |watched: &Watched| watched.delay(self.now) == Some(Delay::Overdue);
         let may_take_over = |watched: &Watched| watched.incarnation.is_some() && !watched.has_ended;
-        self.watched.values().all(is_overdue)
+        self.watched.values().all(|watched| watched.is_out_of_reach(self.now))
             && self.watched.values().any(may_take_over)
             && !self.rules.injects(Bug::CutOffLeaderStays)
     }

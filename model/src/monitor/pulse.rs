@@ -1,15 +1,13 @@
 //! What a node tells the others at each tick (H1).
 
-use std::time::Duration;
-
 use serde::{Deserialize, Serialize};
 
 use crate::{NodeId, Offset};
 
 /// The time between two pulses.
-pub const TICK: Duration = Duration::from_millis(250);
+pub const TICK_MS: u64 = 250;
 
-/// A number of [`TICK`]s. Each process counts its own.
+/// A number of [ticks](TICK_MS). Each process counts its own.
 pub type Ticks = u64;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]

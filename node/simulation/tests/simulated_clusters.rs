@@ -19,7 +19,7 @@ fn no_cluster_breaks_a_promise() {
 
 #[test]
 fn a_healthy_core_serves_while_faults_last() {
-    let run = run(&["--seed", "1", "--healthy-core", "--faults", "3", "--steps", "3000"]);
+    let run = run(&["--seed", "1", "--healthy-core", "--faults", "3"]);
     let totals = text(&run.stdout);
     assert!(run.status.success() && totals.contains(" 1 healthy cores"), "{totals}");
 }

@@ -5,5 +5,4 @@ pub(crate) mod hosts;
 pub(crate) mod lag;
 pub(crate) mod metrics;
 mod partitions;
-pub(crate) mod pulses;
 mod samples;

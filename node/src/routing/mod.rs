@@ -4,6 +4,7 @@ pub(crate) mod clients;
 pub(crate) mod local;
 pub(crate) mod metadata;
 pub(crate) mod peers;
+pub(crate) mod pulses;
 pub(crate) mod quorum;
 pub(crate) mod redirect;
 pub(crate) mod redpanda;

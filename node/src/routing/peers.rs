@@ -24,7 +24,7 @@ use tokio::sync::mpsc;
 use tracing::{debug, warn};
 
 use crate::monitoring::metrics::Metrics;
-use crate::monitoring::pulses::SharedMonitor;
+use crate::routing::pulses::SharedMonitor;
 
 /// Runs on the threads of the links, so that no records pass through the main thread.
 pub(crate) struct PeerDispatcher {

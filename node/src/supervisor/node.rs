@@ -23,8 +23,8 @@ use super::start_node::Start;
 use super::watchdog::Threads;
 use super::{NodeError, Stop, local};
 use crate::monitoring::metrics::{Metrics, OnReady};
-use crate::monitoring::pulses::SharedMonitor;
 use crate::routing::metadata::QuorumNews;
+use crate::routing::pulses::SharedMonitor;
 use crate::routing::quorum::BrokerAddress;
 
 /// The time for a stopping node to send its last messages.

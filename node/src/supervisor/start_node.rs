@@ -35,9 +35,9 @@ use super::workers::{self, Worker};
 use super::{NodeError, Stop, local, min_isr, peer_logins, stops_by};
 use crate::monitoring::hosts::settled::Settled;
 use crate::monitoring::metrics::{self, Metrics};
-use crate::monitoring::pulses::{Disks, Pulses, SharedMonitor};
 use crate::routing::clients::BrokerBackend;
 use crate::routing::peers::{ControlEvents, PeerDispatcher};
+use crate::routing::pulses::{Disks, Pulses, SharedMonitor};
 use crate::routing::quorum::{BrokerAddress, QuorumListener};
 use crate::routing::redirect::{Redirect, Redirection};
 

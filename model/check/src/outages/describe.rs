@@ -2,10 +2,11 @@
 
 use std::fmt::Write;
 
+use super::actions::Action;
 use super::config::OutagesModel;
-use super::faults::{Action, Fault};
+use super::faults::{BROKERS, Fault};
 use super::invariants::INVARIANTS;
-use super::state::{BROKERS, State};
+use super::state::State;
 use crate::frame::rule_of;
 use crate::{Checked, StepCheck};
 

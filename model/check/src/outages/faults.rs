@@ -1,10 +1,9 @@
-//! The faults, and the actions of the model.
+//! The nodes, and their faults.
 
 use kraft_model::NodeId;
-use kraft_model::metadata::{Brokers, Event, Timer};
 
-use super::config::OutagesModel;
-use super::state::{BROKERS, CONTROLLER, State};
+pub(super) const CONTROLLER: NodeId = NodeId(0);
+pub(super) const BROKERS: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum Fault {
@@ -21,7 +20,7 @@ pub(crate) enum Fault {
 }
 
 impl Fault {
-    fn all() -> impl Iterator<Item = Fault> {
+    pub(super) fn all() -> impl Iterator<Item = Fault> {
         let of_broker = |broker| {
             use Fault::*;
             [Paused, Isolated, CutFromController, CutFromBrokers, SyncsHang]
@@ -51,45 +50,5 @@ impl Fault {
     /// Whether the other nodes work, and see that a broker does not.
     pub(super) fn has_witnesses(self) -> bool {
         !matches!(self, Fault::CutFromController(_) | Fault::AllSyncsHang)
-    }
-}
-
-/// Three seconds pass after each.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum Action {
-    Begin(Fault),
-    End(Fault),
-    /// The session of a broker that does not reach the controller.
-    Expire(NodeId),
-}
-
-impl State {
-    pub(super) fn list_actions(&self, model: &OutagesModel, actions: &mut Vec<Action>) {
-        if self.steps == model.steps {
-            return;
-        }
-        if self.begun.len() < model.faults {
-            actions.extend(
-                Fault::all().filter(|fault| !self.faults.contains(fault)).map(Action::Begin),
-            );
-        }
-        actions.extend(self.faults.iter().copied().map(Action::End));
-        let expires = |broker: &NodeId| {
-            self.image().is_active(*broker) && !self.are_linked(*broker, CONTROLLER)
-        };
-        actions.extend(BROKERS.into_iter().filter(expires).map(Action::Expire));
-    }
-
-    pub(super) fn apply(&mut self, model: &OutagesModel, action: Action) {
-        self.steps += 1;
-        match action {
-            Action::Begin(fault) => {
-                self.faults.insert(fault);
-                self.begun.push(fault);
-            }
-            Action::End(fault) => _ = self.faults.remove(&fault),
-            Action::Expire(broker) => self.step(Event::Timeout(Timer::Session(broker))),
-        }
-        self.pass_three_seconds(model);
     }
 }

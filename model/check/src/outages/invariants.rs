@@ -4,8 +4,8 @@ use kraft_model::NodeId;
 use kraft_model::metadata::{Brokers, Partition};
 
 use super::config::OutagesModel;
-use super::faults::Fault;
-use super::state::{BROKERS, CONTROLLER, MIN_ISR, Mistake, State};
+use super::faults::{BROKERS, CONTROLLER, Fault};
+use super::state::{MIN_ISR, Mistake, State};
 use crate::frame::{Invariant, Witness};
 
 pub(super) const OWN: &str = "the controller reports no violation";

@@ -4,6 +4,7 @@
 //! the followers that its view allows, because the other models have the replicas. No writes arrive, so a follower with a
 //! hanging disk could join at any time. All nodes tick together. The simulator's healthy core has the rest.
 
+mod actions;
 mod config;
 mod describe;
 mod faults;
@@ -13,8 +14,8 @@ mod negative_controls;
 mod state;
 mod time;
 
+pub(crate) use actions::Action;
 pub(crate) use config::{OutagesModel, configurations, mutations};
-pub(crate) use faults::Action;
 pub(crate) use state::State;
 
 use crate::frame::{model, properties};

@@ -11,13 +11,11 @@ use kraft_model::monitor::{Monitor, Ticks};
 use kraft_model::{BrokerEpoch, ClusterId, DirectoryId, Epoch, Incarnation, NodeId, Offset};
 
 use super::config::OutagesModel;
-use super::faults::Fault;
+use super::faults::{BROKERS, CONTROLLER, Fault};
 use crate::Mutated;
 
 const CLUSTER: ClusterId = ClusterId(1);
 
-pub(super) const CONTROLLER: NodeId = NodeId(0);
-pub(super) const BROKERS: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
 pub(super) const MIN_ISR: usize = 2;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

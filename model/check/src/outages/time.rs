@@ -7,7 +7,8 @@ use kraft_model::monitor::{DiskWaits, Outcome, Surroundings, Ticks};
 use kraft_model::{NodeId, TopicPartition};
 
 use super::config::OutagesModel;
-use super::state::{BROKERS, CONTROLLER, MIN_ISR, Mistake, State};
+use super::faults::{BROKERS, CONTROLLER};
+use super::state::{MIN_ISR, Mistake, State};
 
 const THREE_SECONDS: Ticks = 12;
 

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use actix::Recipient;
 use kraft_base::disk_jobs::DiskJobs;
@@ -10,7 +11,7 @@ use kraft_base::timers::SUSPENSION;
 use kraft_config::NodeConfig;
 use kraft_controller::quorum::Input;
 use kraft_model::metadata::{FormatLevel, Image, Suspects};
-use kraft_model::monitor::{DiskWaits, Monitor, Outcome, Pulse, Surroundings, TICK, Ticks};
+use kraft_model::monitor::{DiskWaits, Monitor, Outcome, Pulse, Surroundings, TICK_MS, Ticks};
 use kraft_model::{Incarnation, NodeId, Shipped};
 use kraft_peer::{Links, Message};
 use tokio::sync::watch;
@@ -18,7 +19,9 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 use tracing::{debug, info, warn};
 
-use crate::routing::redirect::Redirect;
+use super::redirect::Redirect;
+
+const TICK: Duration = Duration::from_millis(TICK_MS);
 
 /// A sync that lasts for two seconds is logged.
 const LONG_SYNC: Ticks = 8;
