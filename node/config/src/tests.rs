@@ -212,6 +212,8 @@ fn every_key_of_the_table_is_read() {
     asked.extend(read(&[SASL, "controller.listener.names=SASL_PLAINTEXT"]));
     let live = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"];
     asked.extend(live);
+    // These are only in the metadata, where the controller reads them.
+    asked.extend(kraft_model::metadata::config::CLUSTER_STATE_KEYS);
     let known: BTreeSet<&str> = node_keys().map(|key| key.name).collect();
     assert_eq!(known.difference(&asked).collect::<Vec<_>>(), [&""; 0]);
 }

@@ -15,7 +15,7 @@ const NEW: FormatLevel = FormatLevel(OLD.0 + 1);
 impl Cluster {
     /// An old cluster: this controller (9), voters 7 and 8, and broker 1 run these releases.
     fn with_releases([seven, eight, one]: [FormatLevel; 3]) -> Cluster {
-        let mut cluster = Cluster::new();
+        let mut cluster = Cluster::fresh_beside(OLD);
         cluster
             .step(Event::Notice(Notice::Voters { voters: nodes(&[7, 8, 9]), is_dynamic: false }));
         [(9, NEW), (7, seven), (8, eight)].into_iter().for_each(|(id, it)| cluster.link(id, it));
