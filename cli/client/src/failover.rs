@@ -17,22 +17,32 @@ impl Client {
     /// silent or knows none: that one may be cut off from the cluster.
     pub(crate) async fn refresh_leaders(&self, topic: &str) -> Result<TopicMetadata, ClientError> {
         let asked = self.any().await?.address().to_owned();
+        let found = self.with_second_opinion(|| self.refresh_topic(topic)).await?;
+        let lacks_leader = found.partitions.iter().any(|partition| partition.leader.is_none());
+        if lacks_leader && self.any().await?.address() == asked {
+            self.doubt(&asked);
+        }
+        Ok(found)
+    }
+
+    /// Runs `ask`, which turns to any broker. If that one is late, another one is asked as well.
+    pub(crate) async fn with_second_opinion<T, Answer: Future<Output = Result<T, ClientError>>>(
+        &self,
+        ask: impl Fn() -> Answer,
+    ) -> Result<T, ClientError> {
+        let asked = self.any().await?.address().to_owned();
         let second_opinion = async {
             sleep(SECOND_OPINION).await;
             if self.doubt(&asked)
-                && let Ok(found) = self.refresh_topic(topic).await
+                && let Ok(answer) = ask().await
             {
-                return found;
+                return answer;
             }
             pending().await
         };
         tokio::select! {
-            first = self.refresh_topic(topic) => first.inspect(|found| {
-                if found.partitions.iter().any(|partition| partition.leader.is_none()) {
-                    self.doubt(&asked);
-                }
-            }),
-            found = second_opinion => Ok(found),
+            first = ask() => first,
+            answer = Box::pin(second_opinion) => Ok(answer),
         }
     }
 

@@ -238,14 +238,19 @@ impl<R: Rules> Monitor<R> {
                 reports.insert(node, &pulse.report);
             }
         }
-        let has_own_timeouts =
-            self.has_own_timeouts || self.watched.values().any(|watched| watched.has_own_timeouts);
-        if has_own_timeouts && !self.rules.injects(Bug::IgnoreOwnTimeouts) {
+        if self.obeys_own_timeouts() {
             let suspects = around.image.suspects().into_keys();
             return suspects.map(|broker| Notice::Recovered { broker }).collect();
         }
         let diagnosis = Diagnosis::new(self.rules, around.image, self.me, reports);
         self.probations.decide(self.rules, around.image, &diagnosis)
+    }
+
+    /// H2: whoever has set a timeout gets exactly that time.
+    fn obeys_own_timeouts(&self) -> bool {
+        let has_own_timeouts =
+            self.has_own_timeouts || self.watched.values().any(|watched| watched.has_own_timeouts);
+        has_own_timeouts && !self.rules.injects(Bug::IgnoreOwnTimeouts)
     }
 
     /// H6: another node has newer metadata, in which this broker is fenced or suspected.
@@ -260,6 +265,7 @@ impl<R: Rules> Monitor<R> {
         let may_take_over = |watched: &Watched| watched.incarnation.is_some() && !watched.has_ended;
         self.watched.values().all(|watched| watched.is_out_of_reach(self.now))
             && self.watched.values().any(may_take_over)
+            && !self.obeys_own_timeouts()
             && !self.rules.injects(Bug::CutOffLeaderStays)
     }
 }

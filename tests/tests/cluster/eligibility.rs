@@ -23,7 +23,9 @@ struct Story {
 impl Story {
     fn begin(replicas: i32, flush: &str) -> Story {
         let (count, flush) = (replicas.to_string(), format!("log.flush={flush}"));
-        let shape = ["--controllers", "1", "--brokers", &count, "--set", &flush];
+        // With a timeout of its own, the cluster suspects nobody: only the story changes the ISR.
+        let lag = "replica.lag.time.max.ms=30000";
+        let shape = ["--controllers", "1", "--brokers", &count, "--set", &flush, "--set", lag];
         let kafka = Operator(Local::plaintext(&shape, "the test writes to each broker's own port"));
         let brokers = Vec::from_iter((2..2 + replicas).map(|id| id.to_string()));
         kafka.create(&brokers.join(","), "--partitions 1 --config min.insync.replicas=2");

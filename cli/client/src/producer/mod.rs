@@ -189,10 +189,11 @@ pub(crate) async fn producer_id(client: &Client) -> Result<(i64, i16), ClientErr
         .with_transaction_timeout_ms(client.operation_timeout_ms())
         .with_producer_id((-1).into())
         .with_producer_epoch(-1);
-    retrying(client.options(), async || {
+    let ask = async || {
         let response = client.call_any(&request).await?;
         ClientError::check(ApiKey::InitProducerId, response.error_code, None)?;
         Ok((response.producer_id.0, response.producer_epoch))
-    })
-    .await
+    };
+    // A broker that does not reach the controller may have no ids left.
+    retrying(client.options(), async || client.with_second_opinion(ask).await).await
 }

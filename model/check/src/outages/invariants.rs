@@ -101,7 +101,7 @@ fn waits_longer(_: &OutagesModel, state: &State) -> bool {
     only_fault(state).is_none() || state.probations.is_sorted_by(|earlier, later| earlier < later)
 }
 
-fn redirects(_: &OutagesModel, state: &State) -> bool {
+fn redirects(model: &OutagesModel, state: &State) -> bool {
     let is_stale = |broker: NodeId| {
         let believed = state.node(broker).image.partitions().map(|(_, partition)| partition.leader);
         let actual = state.image().partitions().map(|(_, partition)| partition.leader);
@@ -112,5 +112,10 @@ fn redirects(_: &OutagesModel, state: &State) -> bool {
     let misleads = |broker: NodeId| {
         is_stale(broker) && !state.is_paused(broker) && !state.node(broker).is_replaced
     };
-    only_fault(state).is_none() || !BROKERS.into_iter().any(misleads)
+    match only_fault(state) {
+        None => true,
+        // It cannot tell whether its session has ended.
+        Some(Fault::Isolated(_)) if model.has_own_timeouts => true,
+        Some(_) => !BROKERS.into_iter().any(misleads),
+    }
 }
