@@ -73,7 +73,8 @@ class OnHosts(Nodes):
 
 
 class KraftOnHosts(OnHosts, Kraft):
-    pass
+    def properties(self, node: int) -> dict[str, object]:
+        return super().properties(node) | {"allow.plaintext": "true"}
 
 
 class KafkaOnHosts(OnHosts, NewestKafka):
