@@ -27,6 +27,9 @@ const METADATA_PAUSE: Duration = Duration::from_millis(25);
 /// When a server has been silent for so long, the next one is tried beside it.
 const HEAD_START: Duration = Duration::from_secs(1);
 
+/// How long another broker may take to correct metadata that is out of date.
+const ANOTHER_VIEW: Duration = Duration::from_secs(1);
+
 /// A handle on the cluster; clones share connections and cache.
 #[derive(Clone, Debug)]
 pub struct Client {
@@ -301,7 +304,24 @@ impl Client {
             .with_topics(topics.map(|topics| topics.iter().map(named).collect()))
             .with_allow_auto_topic_creation(may_create);
         let connection = self.any().await?;
-        let response = connection.call(&request, self.options().request_timeout).await?;
+        let metadata = self.learn(&connection, &request).await?;
+        // A broker that others have replaced names no controller.
+        if metadata.controller.is_none() && self.doubt(connection.address()) {
+            let from_another = async { self.learn(&*self.any().await?, &request).await };
+            if let Ok(Ok(newer)) = tokio::time::timeout(ANOTHER_VIEW, Box::pin(from_another)).await
+            {
+                return Ok(newer);
+            }
+        }
+        Ok(metadata)
+    }
+
+    async fn learn(
+        &self,
+        connection: &Connection,
+        request: &MetadataRequest,
+    ) -> Result<ClusterMetadata, ClientError> {
+        let response = connection.call(request, self.options().request_timeout).await?;
         let metadata = ClusterMetadata::from(response);
         let mut state = self.state();
         if !metadata.brokers.is_empty() {

@@ -55,6 +55,11 @@ pub trait Backend: Authorizer {
     /// Whether Metadata responses contain this broker ([`super::RecentlyFenced`]).
     fn is_listed(&self, broker: &Broker) -> bool;
 
+    /// H6: other brokers have taken over, and this one's metadata is out of date.
+    fn is_replaced(&self) -> bool {
+        false
+    }
+
     /// How much of their quotas the clients have used.
     fn usage(&self) -> &Arc<Usage>;
 
@@ -165,6 +170,11 @@ pub trait Backend: Authorizer {
         partition: TopicPartition,
         request: group::Request,
     ) -> LocalBoxFuture<'a, Result<group::Response, ErrorCode>> {
+        let has_no_leader =
+            || self.image().partition(partition).is_some_and(|it| it.leader.is_none());
+        if self.is_replaced() && has_no_leader() {
+            return Box::pin(std::future::ready(Err(ErrorCode::NotCoordinator)));
+        }
         self.coordinators().ask::<GroupService>(from, partition, request)
     }
 

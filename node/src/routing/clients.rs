@@ -1,6 +1,7 @@
 //! The broker behind the client listener: metadata comes from the image, data from the shards, and
 //! changes go to the active controller.
 
+use std::future::ready;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -126,6 +127,10 @@ impl Backend for BrokerBackend {
         self.recently_fenced.lists(broker, Instant::now())
     }
 
+    fn is_replaced(&self) -> bool {
+        self.redirection.image().is_some()
+    }
+
     fn now_ms(&self) -> i64 {
         self.partitions.clock().now().ms
     }
@@ -161,7 +166,7 @@ impl Backend for BrokerBackend {
         timeout: Duration,
         order: ProduceOrder,
     ) -> LocalBoxFuture<'_, Vec<Result<Produced, ErrorCode>>> {
-        if self.redirection.image().is_some() {
+        if self.is_replaced() {
             return Box::pin(self.append_unless_redirected(items, acks, timeout, order));
         }
         Box::pin(self.partitions.append(items, acks, timeout, order))
@@ -173,7 +178,7 @@ impl Backend for BrokerBackend {
         waits: &'a Waits,
         ranges: Option<&'a FileRanges>,
     ) -> LocalBoxFuture<'a, Fetched> {
-        if self.redirection.image().is_some() {
+        if self.is_replaced() {
             return Box::pin(self.fetch_unless_redirected(spec, waits));
         }
         Box::pin(self.partitions.fetch_ranges(spec, waits, ranges))
@@ -197,7 +202,7 @@ impl Backend for BrokerBackend {
         leader_epoch: Option<LeaderEpoch>,
         query: ListOffset,
     ) -> LocalBoxFuture<'_, Result<ListedOffset, ErrorCode>> {
-        Box::pin(self.partitions.list_offset(partition, leader_epoch, query))
+        self.as_leader_of(partition, || self.partitions.list_offset(partition, leader_epoch, query))
     }
 
     fn put(&self, partition: TopicPartition, question: Question) -> LocalBoxFuture<'_, ()> {
@@ -209,7 +214,7 @@ impl Backend for BrokerBackend {
         partition: TopicPartition,
         before: i64,
     ) -> LocalBoxFuture<'_, Result<Offset, ErrorCode>> {
-        Box::pin(self.partitions.delete_records(partition, before))
+        self.as_leader_of(partition, || self.partitions.delete_records(partition, before))
     }
 
     fn misfits(
@@ -243,6 +248,9 @@ impl Backend for BrokerBackend {
         id: &'a str,
         request: transaction::Request,
     ) -> LocalBoxFuture<'a, Result<transaction::Response, ErrorCode>> {
+        if self.redirection.covers_transactions_of(id) {
+            return Box::pin(ready(Err(ErrorCode::NotCoordinator)));
+        }
         Box::pin(self.transactions.ask(from, id, request))
     }
 
@@ -265,7 +273,7 @@ impl Backend for BrokerBackend {
         producer: Producer,
         announced: Option<i32>,
     ) -> LocalBoxFuture<'_, Result<ProducerStanding, ErrorCode>> {
-        Box::pin(self.partitions.producer(partition, producer, announced))
+        self.as_leader_of(partition, || self.partitions.producer(partition, producer, announced))
     }
 
     fn write_marker(
@@ -319,6 +327,18 @@ impl Backend for BrokerBackend {
 }
 
 impl BrokerBackend {
+    /// H6
+    fn as_leader_of<'a, T: 'a, Answer: Future<Output = Result<T, ErrorCode>> + 'a>(
+        &self,
+        partition: TopicPartition,
+        ask: impl FnOnce() -> Answer,
+    ) -> LocalBoxFuture<'a, Result<T, ErrorCode>> {
+        if self.redirection.covers(partition) {
+            return Box::pin(ready(Err(ErrorCode::NotLeaderOrFollower)));
+        }
+        Box::pin(ask())
+    }
+
     /// H6
     async fn append_unless_redirected(
         &self,

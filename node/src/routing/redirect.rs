@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use kraft_model::coordinator::{TRANSACTIONS_TOPIC, partition_of};
 use kraft_model::metadata::Image;
 use kraft_model::monitor::without_leaderships;
 use kraft_model::{NodeId, Offset, TopicPartition};
@@ -82,5 +83,12 @@ impl Redirection {
         let has_no_leader =
             |image: Arc<Image>| image.partition(id).is_some_and(|it| it.leader.is_none());
         self.image().is_some_and(has_no_leader)
+    }
+
+    pub(crate) fn covers_transactions_of(&self, transactional_id: &str) -> bool {
+        let Some(image) = self.image() else { return false };
+        let Some(topic) = image.topic_named(TRANSACTIONS_TOPIC) else { return false };
+        let partition = partition_of(transactional_id, topic.partitions.len());
+        self.covers(TopicPartition { topic: topic.id, partition })
     }
 }

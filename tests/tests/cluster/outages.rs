@@ -5,7 +5,10 @@ use std::net::Ipv4Addr;
 use std::process::Stdio;
 use std::time::Duration;
 
-use kraft_tests::{Cluster, Layout, eventually, http, wire};
+use kraft_tests::wire::{self, Connection};
+use kraft_tests::{Cluster, Layout, eventually, http};
+use proto_kafka::error::ResponseError::{NotCoordinator, NotLeaderOrFollower};
+use proto_kafka::messages::{GroupId, HeartbeatRequest};
 use serde_json::{Value, json};
 
 use crate::damage::operator::Operator;
@@ -102,6 +105,38 @@ fn a_leader_that_the_controller_has_replaced_learns_that_from_the_brokers() {
         (partitions(&replaced, "t").first()?.0 == -1).then_some(())
     });
     kafka.0.feed(&["produce", "t", "-p", "0", "--bootstrap-server", &replaced], b"x\n");
+
+    let mut connection = Connection::open(replaced.parse().expect("an address")).expect("it runs");
+    let (error, _) = wire::latest_offset(&mut connection, "t", 0).expect("an answer");
+    assert_eq!(error, NotLeaderOrFollower.code());
+    // It has coordinated a third of these.
+    for number in 0..30 {
+        let group = GroupId(format!("group-{number}").into());
+        let heartbeat = HeartbeatRequest::default().with_group_id(group);
+        let response = connection.call(3, &heartbeat).expect("an answer");
+        assert_eq!(response.error_code, NotCoordinator.code());
+    }
+}
+
+#[test]
+fn commands_do_not_believe_a_replaced_broker_and_health_names_it() {
+    let kafka = three_brokers();
+    let replaced = address(&kafka, 2);
+    kafka.run("slow 2 1h --disk");
+    kafka.0.feed(&["produce", "t", "-p", "0"], b"x\n");
+    eventually("broker 2 names no leader", || {
+        (partitions(&replaced, "t").first()?.0 == -1).then_some(())
+    });
+    let ask = |command: &str| {
+        let output =
+            kafka.attempt(&format!("{command} --bootstrap-server {replaced} --output json"));
+        serde_json::from_slice::<Value>(&output.stdout).expect("JSON")
+    };
+    assert_eq!(ask("brokers list")["brokers"][0]["suspected"], "disk");
+    assert_eq!(ask("partitions list t")["partitions"][0]["leader"], 3);
+    let problems = ask("health")["problems"].to_string();
+    assert!(problems.contains("broker 2 is suspected"), "{problems}");
+    kafka.run("heal");
 }
 
 #[test]

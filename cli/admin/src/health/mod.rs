@@ -162,6 +162,14 @@ impl Health {
                 &format!("start it, or check its link to the controllers if it runs; if it is permanently gone: {}", command!("kraft brokers {} {}", command, id)),
             ));
         }
+        for id in survey.alive() {
+            let Some(ailment) = survey.standings.ailment_of(id) else { continue };
+            let what =
+                format!("broker {id} is suspected, and the others have taken over: {ailment}");
+            let next =
+                "check its process, its links and its disks; it returns by itself when they work";
+            self.problems.push(finding("broker-suspected", what, next));
+        }
         for (id, why) in &survey.disks.silent {
             let what = format!("broker {id} does not describe its logs: {why}");
             self.problems.push(finding(

@@ -70,6 +70,8 @@ impl Standings {
         if !Standings::are_kept_by(system) {
             return Ok(Standings::default());
         }
+        // This turns the client away from a replaced broker, which does not know that it is suspected.
+        client.metadata(Some(&[])).await?;
         let entries = match client.describe_configs(ResourceKind::Broker, "").await {
             Err(error) if error.is_withheld() => Vec::new(),
             entries => entries?,

@@ -42,9 +42,9 @@ pub struct BrokerDescription {
 
 pub async fn list(client: &Client) -> Result<Brokers, Failure> {
     let failed = || "cannot list brokers".to_owned();
-    let cluster = client.describe_cluster().await.doing(failed)?;
     let system = System::ask(client).await.doing(failed)?;
     let standings = Standings::ask(client, &system).await.doing(failed)?;
+    let cluster = client.describe_cluster().await.doing(failed)?;
     let alive = cluster.brokers.iter().filter(|it| !it.is_fenced).map(|it| it.broker_id.0);
     let disks = Disks::glance(client, alive, None).await;
     disks.warn_of_silent();

@@ -122,7 +122,9 @@ async fn elect(
 fn explained(code: ErrorCode) -> &'static str {
     match code {
         ErrorCode::ElectionNotNeeded => "the partition has the leader that it should have",
-        ErrorCode::PreferredLeaderNotAvailable => "the first replica is not alive or not in sync",
+        ErrorCode::PreferredLeaderNotAvailable => {
+            "the first replica is not alive or not in sync, or it is suspected or in maintenance"
+        }
         ErrorCode::EligibleLeadersNotAvailable => "no replica that is alive may lead",
         ErrorCode::UnknownTopicOrPartition => "there is no such partition",
         _ => code.name(),

@@ -99,9 +99,11 @@ impl Api for MetadataRequest {
             true => call.cluster_operations(),
             false => NO_OPERATIONS,
         };
+        // Without a controller, admin clients ask another broker.
+        let can_forward = view.brokers(|broker| !broker.fenced && !cluster.is_outdated());
         let response = MetadataResponse::default()
             .with_cluster_id(Some(string(&call.cluster_name())))
-            .with_controller_id(any_broker(&view.brokers(|broker| !broker.fenced)))
+            .with_controller_id(any_broker(&can_forward))
             .with_brokers(brokers)
             .with_topics(topics)
             .with_cluster_authorized_operations(operations);

@@ -208,6 +208,11 @@ impl Cluster<'_> {
         self.image.brokers.get(&id).map(AsRef::as_ref)
     }
 
+    /// H6: whether this metadata is known to be out of date.
+    pub(crate) fn is_outdated(&self) -> bool {
+        self.call.context.backend.is_replaced()
+    }
+
     /// Whether Metadata responses contain the broker: it is unfenced, was until recently, or is the one that
     /// responds. Clients replace the addresses that they know by this list, so it must lead them back here.
     pub(crate) fn is_listed(&self, broker: &Broker) -> bool {

@@ -176,6 +176,7 @@ impl Backend for FaultyBackend {
         fn image() -> Arc<Image>;
         fn image_changed(seen: Offset) -> LocalBoxFuture<'_, ()>;
         fn is_listed(broker: &Broker) -> bool;
+        fn is_replaced() -> bool;
         fn usage() -> &Arc<Usage>;
         fn request_metrics() -> Option<&RequestMetrics>;
         fn serve_http(connection: Opened, logins: Option<Logins>) -> ();
