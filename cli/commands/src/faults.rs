@@ -109,6 +109,11 @@ fn error_code(name: &str) -> Result<ErrorCode, String> {
 pub fn cut(args: &CutArgs) -> Result<(), Failure> {
     args.dir.before_fault()?;
     let found = args.select.find_in_order(&args.dir)?;
+    if args.select.has_only_ids() && found.len() < args.select.nodes.len() {
+        return Err(
+            Failure::usage("a node is named twice").next("name one node, or two different ones")
+        );
+    }
     let cluster = args.dir.running()?;
     found.iter().try_for_each(|id| cluster.node(*id).map(drop))?;
     match found[..] {

@@ -21,7 +21,7 @@ const ELECTION: Duration = Duration::from_secs(5);
 pub(crate) struct Select {
     /// The ids of the nodes, such as 4 or broker-4
     #[arg(group = "which", value_name = "NODE", value_parser = node)]
-    nodes: Vec<i32>,
+    pub(crate) nodes: Vec<i32>,
     /// The leader of a partition
     #[arg(long, group = "which", value_name = "TOPIC[/PARTITION]")]
     leader: Vec<Selector>,

@@ -5,10 +5,11 @@ use std::net::Ipv4Addr;
 use std::process::Stdio;
 use std::time::Duration;
 
+use kraft_tests::producer::{Producer, transactional_batch};
 use kraft_tests::wire::{self, Connection};
 use kraft_tests::{Cluster, Layout, eventually, http};
 use proto_kafka::error::ResponseError::{NotCoordinator, NotLeaderOrFollower};
-use proto_kafka::messages::{GroupId, HeartbeatRequest};
+use proto_kafka::messages::{GroupId, HeartbeatRequest, TransactionalId};
 use serde_json::{Value, json};
 
 use crate::damage::operator::Operator;
@@ -85,6 +86,7 @@ fn writes_go_on_beside_a_broker_whose_syncs_hang() {
 fn a_suspect_serves_what_no_other_broker_has_and_gets_nothing_back() {
     let kafka = three_brokers();
     let healthy = address(&kafka, 4);
+    assert_eq!(kafka.attempt("cut 2 2 --one-way").status.code(), Some(2));
     kafka.run("cut 2 3");
     kafka.run("cut 2 4");
     eventually("broker 2 has left", || (partitions(&healthy, "t")[0].0 == 3).then_some(()));
@@ -109,6 +111,11 @@ fn a_leader_that_the_controller_has_replaced_learns_that_from_the_brokers() {
     let mut connection = Connection::open(replaced.parse().expect("an address")).expect("it runs");
     let (error, _) = wire::latest_offset(&mut connection, "t", 0).expect("an answer");
     assert_eq!(error, NotLeaderOrFollower.code());
+    let in_transaction = transactional_batch(&[b"x"], Producer { id: 0, epoch: 0, sequence: 0 });
+    let request = wire::produce_request("t", 0, -1, in_transaction)
+        .with_transactional_id(Some(TransactionalId("orders".into())));
+    let response = connection.call(wire::PRODUCE_VERSION, &request).expect("an answer");
+    assert_eq!(wire::produced(&response).expect("a partition").0, NotLeaderOrFollower.code());
     // It has coordinated a third of these.
     for number in 0..30 {
         let group = GroupId(format!("group-{number}").into());
@@ -172,19 +179,28 @@ fn a_cluster_that_is_stopped_as_a_whole_for_longer_than_a_session_changes_nothin
 
 #[test]
 fn a_producer_and_a_consumer_leave_a_paused_leader_before_their_requests_time_out() {
+    assert_clients_go_on(&[], "pause 2");
+}
+
+#[test]
+fn a_member_of_a_group_leaves_a_paused_coordinator_before_its_requests_time_out() {
+    assert_clients_go_on(&["--group", "g"], "pause --coordinator g");
+}
+
+fn assert_clients_go_on(consumer_options: &[&str], fault: &str) {
     let kafka = three_brokers();
     let patient = ["--timeout-ms", "600000", "-X", "request.timeout.ms=600000"];
     let command = |words: &[&str]| kafka.0.command(&[words, &patient].concat());
     let mut producer = command(&["produce", "t", "-p", "0"]).stdin(Stdio::piped()).spawn();
     let producer = producer.as_mut().expect("it starts");
-    let consume = ["consume", "t", "--from-beginning", "-n", "2"];
+    let consume = [&["consume", "t", "--from-beginning", "-n", "2"], consumer_options].concat();
     let mut consumer = command(&consume).stdout(Stdio::piped()).spawn().expect("it starts");
     let mut input = producer.stdin.take().expect("a pipe");
     let mut output = BufReader::new(consumer.stdout.take().expect("a pipe")).lines();
     writeln!(input, "before").expect("it reads");
     assert_eq!(output.next().expect("a line").expect("text"), "before");
 
-    kafka.run("pause 2");
+    kafka.run(fault);
     writeln!(input, "after").expect("it reads");
     drop(input);
     assert!(eventually("the producer ends", || producer.try_wait().ok()?).success());
@@ -228,6 +244,8 @@ fn a_drained_broker_gets_no_replicas_until_its_end() {
     eventually("it is empty", || (listed(&kafka, 4)["replicas"] == 0).then_some(()));
     let (_, refusal) = kafka.0.failure(&["topics", "create", "wide", "-r", "3"]);
     assert!(refusal.contains("drained"), "{refusal}");
+    let (_, refusal) = kafka.0.failure(&["topics", "alter", "new", "-r", "3"]);
+    assert!(refusal.contains("broker 4 is drained"), "{refusal}");
 
     kafka.run("brokers drain 4 --end");
     kafka.run("balance");

@@ -10,7 +10,7 @@ use kraft_model::collect::CollectByInsert;
 use super::names::some;
 use super::plan::{Plan, Step, check_rest};
 use super::survey::{Partition, Survey};
-use kraft_output::{Failure, counted, list};
+use kraft_output::{Failure, counted, list, warn};
 
 /// The brokers that the user has named, and those that the cluster has set aside.
 fn closed_brokers(survey: &Survey, named: &[i32]) -> Result<Vec<i32>, Failure> {
@@ -60,8 +60,9 @@ pub fn drain(survey: &Survey, brokers: &[i32]) -> Result<Plan, Failure> {
             counted(survey.alive().filter(|it| !brokers.contains(it)).count(), "running broker");
         return Err(Failure::new(what)
             .because(format!(
-                "with {left} left, these partitions would lose a replica: {}",
-                some(stuck.iter().map(|&it| names[it]))
+                "with {left} left, these partitions would lose a replica: {}{}",
+                some(stuck.iter().map(|&it| names[it])),
+                note_on_set_aside(survey, brokers)
             ))
             .next("add a broker, or run 'kraft topics alter TOPIC --replication-factor N' first"));
     }
@@ -87,7 +88,29 @@ pub fn maintenance(survey: &Survey, broker: i32) -> Result<Plan, Failure> {
     let demote =
         |it: &mut Planner| it.demote(|partition, id| partitions[partition].isr.contains(&id.0));
     let (steps, ()) = planned(survey, (&[broker], Standing::Closed), demote);
+    let is_set_aside = |id: i32| survey.standings.set_aside().any(|it| it == id);
+    let lacks_successor =
+        |it: &Partition| it.isr.iter().all(|&id| id == broker || is_set_aside(id));
+    let kept =
+        survey.those(|it| it.leader == Some(broker) && it.isr.len() > 1 && lacks_successor(it));
+    if !kept.is_empty() {
+        let note = note_on_set_aside(survey, &[broker]);
+        warn(format!("broker {broker} leads {} until it stops{note}", some(kept)));
+    }
     Plan::checked(survey, with_elections(survey, steps, |it| it.leader == Some(broker)), &what)
+}
+
+/// The end of a message about brokers that are missing. It is empty if none is set aside, `except` these.
+fn note_on_set_aside(survey: &Survey, except: &[i32]) -> String {
+    let others = survey.standings.set_aside().filter(|id| !except.contains(id));
+    let others: BTreeSet<i32> = others.collect_by_insert();
+    if others.is_empty() {
+        return String::new();
+    }
+    format!(
+        "; broker {} is drained, in maintenance or suspected (see 'kraft brokers list')",
+        list(&others)
+    )
 }
 
 /// Whether the partition takes no writes now, and other replicas could take over. The broker may be what holds them up.
@@ -119,8 +142,9 @@ pub fn factor(survey: &Survey, topic: &str, factor: usize) -> Result<Plan, Failu
     if !fits {
         return Err(Failure::new(what)
             .because(format!(
-                "the cluster has {}",
-                counted(survey.alive().count(), "running broker")
+                "the cluster has {}{}",
+                counted(survey.alive().count(), "running broker"),
+                note_on_set_aside(survey, &[])
             ))
             .next("add a broker, or choose a lower factor"));
     }

@@ -108,7 +108,7 @@ impl Client {
             let refused = |reason| ClientError::Encode { api: API, reason };
             guard::check(Effect::Changes).map_err(refused)?;
         }
-        self.find_coordinator(key, key_type).await
+        self.with_second_opinion(|| self.find_coordinator(key, key_type)).await
     }
 
     async fn find_coordinator(&self, key: &str, key_type: i8) -> Result<Broker, ClientError> {

@@ -13,12 +13,13 @@ use proto_kafka::messages::{
     ApiKey, GroupId, HeartbeatRequest, JoinGroupRequest, JoinGroupResponse, LeaveGroupRequest,
     SyncGroupRequest,
 };
-use proto_kafka::protocol::StrBytes;
+use proto_kafka::protocol::{Request, StrBytes};
 
 use super::assignment::{Partitions, assigned, assignment, range, subscribed, subscription};
 use crate::connection::Connection;
 use crate::error::ClientError;
 use crate::fields::text;
+use crate::metadata::Broker;
 use crate::retry::{Retry, jittered};
 use crate::routing::Client;
 
@@ -38,7 +39,7 @@ pub(super) struct Member {
     topics: Vec<String>,
     session_timeout: Duration,
     rebalance_timeout: Duration,
-    coordinator: Option<Connection>,
+    coordinator: Option<(Broker, Connection)>,
     /// Empty until the coordinator has given it one.
     id: StrBytes,
     generation: i32,
@@ -118,7 +119,7 @@ impl Member {
             .with_protocols(vec![protocol]);
         // The answer comes when all members have joined, or their time is over.
         let patience = self.rebalance_timeout + self.client.options().request_timeout;
-        let joined = self.coordinator().await?.call(&request, patience).await?;
+        let joined = self.call(&request, patience).await?;
         if !joined.member_id.is_empty() {
             self.id = joined.member_id.clone();
         }
@@ -135,7 +136,7 @@ impl Member {
             .with_protocol_type(Some(StrBytes::from_static_str(PROTOCOL_TYPE)))
             .with_protocol_name(joined.protocol_name)
             .with_assignments(assignments);
-        let synced = self.coordinator().await?.call(&request, patience).await?;
+        let synced = self.call(&request, patience).await?;
         ClientError::check(ApiKey::SyncGroup, synced.error_code, None)?;
         Ok(assigned(&synced.assignment))
     }
@@ -168,10 +169,7 @@ impl Member {
             .with_generation_id(self.generation)
             .with_member_id(self.id.clone());
         let timeout = self.client.options().request_timeout;
-        let answer = match self.coordinator().await {
-            Ok(coordinator) => coordinator.call(&request, timeout).await,
-            Err(error) => Err(error),
-        };
+        let answer = self.call(&request, timeout).await;
         let beaten = answer
             .and_then(|answer| ClientError::check(ApiKey::Heartbeat, answer.error_code, None));
         let Err(error) = beaten else { return Ok(true) };
@@ -209,23 +207,38 @@ impl Member {
     async fn leave_once(&mut self) -> Result<(), ClientError> {
         let (group, id) = (group_id(&self.group), self.id.clone());
         let timeout = self.client.options().request_timeout;
-        let coordinator = self.coordinator().await?;
+        let (_, coordinator) = self.coordinator().await?;
         let request = LeaveGroupRequest::default().with_group_id(group);
         let request = match coordinator.version(ApiKey::LeaveGroup)? >= MANY_LEAVE_VERSION {
             true => request.with_members(vec![MemberIdentity::default().with_member_id(id)]),
             false => request.with_member_id(id),
         };
-        let left = coordinator.call(&request, timeout).await?;
+        let left = self.call(&request, timeout).await?;
         ClientError::check(ApiKey::LeaveGroup, left.error_code, None)
     }
 
-    async fn coordinator(&mut self) -> Result<&Connection, ClientError> {
-        let open = self.coordinator.take().filter(Connection::is_open);
+    /// It fails early if the coordinator is silent and has been replaced.
+    async fn call<R: Request>(
+        &mut self,
+        request: &R,
+        timeout: Duration,
+    ) -> Result<R::Response, ClientError> {
+        let (client, group) = (self.client.clone(), self.group.clone());
+        let (broker, connection) = self.coordinator().await?;
+        client.while_it_coordinates(broker, &group, connection.call(request, timeout)).await
+    }
+
+    async fn coordinator(&mut self) -> Result<&(Broker, Connection), ClientError> {
+        let open = self.coordinator.take().filter(|(_, connection)| connection.is_open());
         let open = match open {
             Some(open) => open,
             None => {
-                let address = self.client.coordinator(&self.group).await?.address();
-                Connection::open(&address, self.client.options()).await?
+                let broker = self.client.coordinator(&self.group).await?;
+                let address = broker.address();
+                let opening = Connection::open(&address, self.client.options());
+                let connection =
+                    self.client.while_it_coordinates(&broker, &self.group, opening).await?;
+                (broker, connection)
             }
         };
         Ok(self.coordinator.insert(open))

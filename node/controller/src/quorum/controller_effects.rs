@@ -96,14 +96,18 @@ impl QuorumActor {
         after: Duration,
         context: &mut Context<Self>,
     ) {
-        self.controller_timers.set(context, timer, after, move |actor, context| {
+        let fire = move |actor: &mut Self, context: &mut Context<Self>| {
             let grace = actor.controller_timers.grace(timer);
             if let (Timer::Session(_), Some(grace)) = (timer, grace) {
                 return actor.start_controller_timer(timer, grace, context);
             }
             actor.controller_timers.fired(timer);
             actor.run(Work::Controller(Event::Timeout(timer)), context);
-        });
+        };
+        match timer {
+            Timer::Session(_) => self.controller_timers.set_for_peer(context, timer, after, fire),
+            _ => self.controller_timers.set(context, timer, after, fire),
+        }
     }
 
     /// The image that this node has replayed.
