@@ -1,9 +1,8 @@
 //! Follows a new leader or coordinator while the old one is silent. Otherwise a request would wait for its whole timeout.
 
-use std::future::pending;
 use std::time::Duration;
 
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::error::ClientError;
 use crate::metadata::{Broker, TopicMetadata};
@@ -11,6 +10,9 @@ use crate::routing::Client;
 
 /// A response that is so much later than expected is a reason to ask another broker, and to ask again.
 const SECOND_OPINION: Duration = Duration::from_millis(400);
+
+/// The other broker may be silent, too.
+const OTHER_BROKERS_TIME: Duration = Duration::from_secs(3);
 
 impl Client {
     /// As [`Client::refresh_topic`], for clients that cannot go on without the leaders. It does not rely on a broker that is
@@ -32,18 +34,35 @@ impl Client {
     ) -> Result<T, ClientError> {
         let asked = self.any().await?.address().to_owned();
         let second_opinion = async {
-            sleep(SECOND_OPINION).await;
-            if self.doubt(&asked)
-                && let Ok(answer) = ask().await
-            {
-                return answer;
+            loop {
+                sleep(SECOND_OPINION).await;
+                if self.doubt(&asked)
+                    && let Ok(Ok(answer)) = timeout(OTHER_BROKERS_TIME, ask()).await
+                {
+                    return answer;
+                }
             }
-            pending().await
         };
         tokio::select! {
-            first = ask() => first,
+            biased;
+            first = self.ending_doubt(&asked, Duration::ZERO, ask()) => first,
             answer = Box::pin(second_opinion) => Ok(answer),
         }
+    }
+
+    /// Runs a `request` to this address. If it succeeds after all, its lateness is no reason for doubt any more.
+    async fn ending_doubt<T>(
+        &self,
+        address: &str,
+        expected: Duration,
+        request: impl Future<Output = Result<T, ClientError>>,
+    ) -> Result<T, ClientError> {
+        let began = Instant::now();
+        let response = request.await?;
+        if began.elapsed() >= expected + SECOND_OPINION {
+            self.end_doubt(address);
+        }
+        Ok(response)
     }
 
     /// Runs a `request` to the leader of these partitions, which may take the `expected` time. It fails early if one of them
@@ -99,7 +118,7 @@ impl Client {
         };
         tokio::select! {
             biased;
-            response = request => response,
+            response = self.ending_doubt(address, expected, request) => response,
             () = Box::pin(replacement) => {
                 let reason = "it does not respond, and another broker has replaced it";
                 self.close_connections(address, reason);

@@ -54,8 +54,8 @@ struct State {
     connecting: BTreeMap<(Purpose, String), Arc<tokio::sync::Mutex<()>>>,
     /// Where the next search for any broker begins, so that one slow broker is not always first.
     rotation: usize,
-    /// The address of a broker that may be cut off from the cluster. It is the last choice among any brokers.
-    doubted: Option<String>,
+    /// The addresses of brokers that may be cut off from the cluster, the latest first. They are the last choice among any brokers.
+    doubted: Vec<String>,
 }
 
 /// A broker answers the requests of a connection in order, and a fetch can wait for records. So fetches have their own
@@ -129,12 +129,11 @@ impl Client {
     /// A connection to any broker: the informant or an open one, else the first broker or bootstrap server that accepts one.
     pub async fn any(&self) -> Result<Arc<Connection>, ClientError> {
         let doubted = self.state().doubted.clone();
-        let informant =
-            self.options().informant.address().filter(|it| Some(it) != doubted.as_ref());
+        let informant = self.options().informant.address().filter(|it| !doubted.contains(it));
         let is_usable = |((purpose, address), open): &(&(Purpose, String), &Arc<Connection>)| {
             *purpose == Purpose::Requests
                 && open.is_open()
-                && doubted.as_ref() != Some(address)
+                && !doubted.contains(address)
                 && informant.as_ref().is_none_or(|informant| informant == address)
         };
         if let Some((_, open)) = self.state().connections.iter().find(is_usable) {
@@ -187,18 +186,23 @@ impl Client {
         addresses.splice(..0, self.options().informant.address());
         let mut seen = std::collections::BTreeSet::new();
         addresses.retain(|address| seen.insert(address.clone()));
-        addresses.sort_by_key(|address| state.doubted.as_ref() == Some(address));
+        addresses.sort_by_key(|address| state.doubted.contains(address));
         addresses
     }
 
     /// Questions for any broker go to another one from now on. Returns false if the cluster has no other.
     pub(crate) fn doubt(&self, address: &str) -> bool {
         let mut state = self.state();
-        let has_others = state.brokers.len() > 1;
-        if has_others {
-            state.doubted = Some(address.to_owned());
-        }
-        has_others
+        let others = state.brokers.len().saturating_sub(1);
+        state.doubted.retain(|doubted| doubted != address);
+        state.doubted.insert(0, address.to_owned());
+        state.doubted.truncate(others);
+        others > 0
+    }
+
+    /// The broker was only slow.
+    pub(crate) fn end_doubt(&self, address: &str) {
+        self.state().doubted.retain(|doubted| doubted != address);
     }
 
     /// The requests that wait on them fail.

@@ -95,6 +95,7 @@ pub fn maintenance(survey: &Survey, broker: i32) -> Result<Plan, Failure> {
         survey.those(|it| it.leader == Some(broker) && it.isr.len() > 1 && lacks_successor(it));
     if !kept.is_empty() {
         let note = note_on_set_aside(survey, &[broker]);
+        // Still true: the other replicas take over when it stops.
         warn(format!("broker {broker} leads {} until it stops{note}", some(kept)));
     }
     Plan::checked(survey, with_elections(survey, steps, |it| it.leader == Some(broker)), &what)
