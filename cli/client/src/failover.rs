@@ -80,7 +80,7 @@ impl Client {
             // The broker that has answered may have older metadata than this client.
             epochs.iter().any(|&(index, epoch)| {
                 found.partition(index).is_some_and(|now| {
-                    now.leader_epoch > epoch && now.leader.is_some_and(|next| next != leader)
+                    now.leader_epoch >= epoch && now.leader.is_some_and(|next| next != leader)
                 })
             })
         };

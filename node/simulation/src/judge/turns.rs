@@ -1,8 +1,9 @@
-//! A commit of the journal serves all logs of a shard that wait, so that busy ones starve no other.
+//! A commit of the journal serves all logs of a shard that wait in its directory, so that busy ones starve no other.
 //!
 //! Syncs of segments run beside each other and end in any order. A test of their queue shows that each log has its turn there.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use kraft_model::replica::Event;
 use kraft_model::{NodeId, Offset, TopicPartition};
@@ -20,6 +21,8 @@ type ReplicaId = (NodeId, TopicPartition);
 pub(super) struct Turns {
     /// The shard of the present step.
     pub shard: u32,
+    /// The log directory of the present step. Each commits by itself.
+    pub directory: PathBuf,
     /// The end of the log before the present step.
     end: Offset,
     waiting: BTreeMap<ReplicaId, Waiting>,
@@ -28,8 +31,8 @@ pub(super) struct Turns {
 }
 
 struct Waiting {
-    shard: (NodeId, u32),
-    /// How often each other log of the shard was flushed meanwhile.
+    queue: (NodeId, u32, PathBuf),
+    /// How often each other log of the queue was flushed meanwhile.
     others: BTreeMap<TopicPartition, u32>,
 }
 
@@ -49,8 +52,8 @@ impl Turns {
         if !is_commit {
             return Ok(());
         }
-        let shard = (place.0, self.shard);
-        for ((node, id), waiting) in self.waiting.iter_mut().filter(|(_, it)| it.shard == shard) {
+        let queue = (place.0, self.shard, self.directory.clone());
+        for ((node, id), waiting) in self.waiting.iter_mut().filter(|(_, it)| it.queue == queue) {
             let turns = waiting.others.entry(place.1).or_default();
             *turns += 1;
             ensure(*turns <= MOST_TURNS, FAIR, || {
@@ -64,8 +67,8 @@ impl Turns {
         if !is_in_journal {
             self.waiting.remove(&place);
         } else if end > self.end {
-            let waiting = || Waiting { shard: (place.0, self.shard), others: BTreeMap::new() };
-            self.waiting.entry(place).or_insert_with(waiting);
+            let queue = (place.0, self.shard, self.directory.clone());
+            self.waiting.entry(place).or_insert(Waiting { queue, others: BTreeMap::new() });
         }
     }
 

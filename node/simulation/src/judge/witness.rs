@@ -96,6 +96,8 @@ impl Witness for Judge {
             self.state.borrow_mut().metadata.created.insert(place);
         }
         self.judge(|state| {
+            state.turns.directory = log.dir();
+            state.turns.directory.pop();
             state.turns.before_step(place, (log.end(), log.recovery_point()), event)
         });
         self.judge(|state| match state.replicas.handles(place, replica, log, event) {
