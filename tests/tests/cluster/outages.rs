@@ -200,12 +200,14 @@ fn assert_clients_go_on(consumer_options: &[&str], fault: &str) {
     writeln!(input, "before").expect("it reads");
     assert_eq!(output.next().expect("a line").expect("text"), "before");
 
+    // A member of a group ends only when its records have been read.
+    let second_line = std::thread::spawn(move || output.next().expect("a line").expect("text"));
     kafka.run(fault);
     writeln!(input, "after").expect("it reads");
     drop(input);
     assert!(eventually("the producer ends", || producer.try_wait().ok()?).success());
     assert!(eventually("the consumer ends", || consumer.try_wait().ok()?).success());
-    assert_eq!(output.next().expect("a line").expect("text"), "after");
+    assert_eq!(second_line.join().expect("it has read a line"), "after");
 }
 
 #[test]
