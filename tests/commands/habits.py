@@ -68,6 +68,7 @@ def a_topic_with_one_replica_moves_and_grows_while_it_is_written(outer):
         move.terminate()
         assert move.wait(60) == 1 and "min.insync.replicas=1" not in kraft("topics", "describe", topic)
         kraft("brokers", "drain", leader)
+        kraft("brokers", "drain", leader, "--end")
         kraft("topics", "alter", topic, "-r", 3)
         [partition] = kraft.json("partitions", "list", topic)["partitions"]
         assert (len(partition["isr"]), partition["min_isr"]) == (3, 2)
