@@ -148,21 +148,37 @@ mod tests {
         type Result = bool;
 
         fn handle(&mut self, Renew(length): Renew, context: &mut Context<Self>) -> bool {
-            self.timers.set(context, (), length, |session, _| session.has_expired = true);
+            self.timers.set_for_peer(context, (), length, |session, _| session.has_expired = true);
             self.has_expired
+        }
+    }
+
+    const SHORT: Duration = Duration::from_secs(9);
+    const LONG: Duration = Duration::from_secs(3_600);
+
+    #[test]
+    fn a_peer_has_a_third_of_its_time_after_a_suspension() {
+        for (after_suspension, has_expired) in [(SHORT / 4, false), (SHORT / 2, true)] {
+            System::new().block_on(async {
+                tokio::time::pause();
+                let session = Session::default().start();
+                session.send(Renew(SHORT)).await.expect("it runs");
+                tokio::time::advance(SHORT).await;
+                sleep(after_suspension).await;
+                assert_eq!(session.send(Renew(LONG)).await.expect("it runs"), has_expired);
+            });
         }
     }
 
     #[test]
     fn a_timer_that_is_replaced_in_the_turn_of_its_expiry_does_not_fire() {
-        const SHORT: Duration = Duration::from_secs(9);
-        const LONG: Duration = Duration::from_secs(3_600);
         System::new().block_on(async {
             tokio::time::pause();
             let session = Session::default().start();
             session.send(Renew(SHORT)).await.expect("it runs");
-            // Both timers expire together, and this task runs first.
-            sleep(SHORT).await;
+            sleep(SHORT * 5 / 6).await;
+            // The process is stopped. Then it finds both the next message and the expired timer.
+            tokio::join!(sleep(SHORT / 6), tokio::time::advance(SHORT));
             assert!(!session.send(Renew(LONG)).await.expect("it runs"));
             assert!(!session.send(Renew(LONG)).await.expect("it runs"));
         });

@@ -167,6 +167,7 @@ fn a_cluster_that_is_stopped_as_a_whole_for_longer_than_a_session_changes_nothin
     let first = cluster.node(1);
     assert_eq!(wire::create_topic(first.address(), "t", 3, 3, &[]).expect("an answer"), 0);
     cluster.nodes().for_each(|node| node.pause());
+    // The length of the fault: a session lasts 9 s.
     std::thread::sleep(Duration::from_secs(10));
     cluster.nodes().for_each(|node| node.resume());
     // The controller decides this after all that it has decided because of the stop.
