@@ -1,7 +1,7 @@
 //! `kraft balance`.
 
 use kraft_admin::block_on;
-use kraft_admin::placement::{Plan, Survey, plans};
+use kraft_admin::placement::{Plan, StandingChange, Survey, plans};
 use kraft_admin::requests::preconditions::{check_controller, check_plan_permissions};
 use kraft_client::Client;
 use kraft_local::target::{Action, Effect, Target};
@@ -51,12 +51,12 @@ pub(crate) async fn run_plan(
     moving: MoveArgs,
     output: OutputArgs,
 ) -> Result<(), Failure> {
-    run_plan_after(async { Ok(()) }, target, client, plan, what, moving, output).await
+    run_plan_after(None, target, client, plan, what, moving, output).await
 }
 
-/// As [`run_plan`]. `first` runs between the checks and the plan, unless this is a dry run.
+/// As [`run_plan`]. `first` is stored between the checks and the plan. It changes the cluster even if the plan is empty.
 pub(crate) async fn run_plan_after(
-    first: impl Future<Output = Result<(), Failure>>,
+    first: Option<StandingChange>,
     target: &Target,
     client: &Client,
     plan: &Plan,
@@ -72,12 +72,15 @@ pub(crate) async fn run_plan_after(
             .map(|step| Action::Reassign { from: Some(step.from.len()), to: step.replicas.len() });
         target.before_change(Effect::of(moves), what, moving.dry_run)
     };
-    let checked = if plan.partitions.is_empty() { Ok(()) } else { check.await };
+    let changes_nothing = plan.partitions.is_empty() && first.is_none();
+    let checked = if changes_nothing { Ok(()) } else { check.await };
     if moving.dry_run {
         // A dry run shows the plan also to a user who cannot carry it out.
         return checked.and(moving.run(client, plan, output).await);
     }
     checked?;
-    first.await?;
+    if let Some(change) = first {
+        change.store(client).await?;
+    }
     moving.run(client, plan, output).await
 }

@@ -123,8 +123,8 @@ async fn drain(
     let survey = Survey::of(client).await?;
     let plan = plans::drain(&survey, brokers)?;
     let what = format!("drain broker {}", list(brokers));
-    let store = Order::Drain.store(client, &survey.system, ListEdit::Append, brokers);
-    run_plan_after(store, &args.target, client, &plan, &what, moving, args.output).await
+    let change = survey.standings.change(&survey.system, Order::Drain, ListEdit::Append, brokers);
+    run_plan_after(change, &args.target, client, &plan, &what, moving, args.output).await
 }
 
 async fn end_drain(
@@ -138,8 +138,9 @@ async fn end_drain(
     let what = format!("open broker {} for replicas", list(brokers));
     check_cluster_change(client, &what, dry_run).await?;
     args.target.before_change(Effect::Changes, &what, dry_run)?;
-    if !dry_run {
-        Order::Drain.store(client, &survey.system, ListEdit::Subtract, brokers).await?;
+    let change = survey.standings.change(&survey.system, Order::Drain, ListEdit::Subtract, brokers);
+    if let Some(change) = change.filter(|_| !dry_run) {
+        change.store(client).await?;
     }
     let done = if dry_run { "could be opened" } else { "opened" };
     args.output.answer(&serde_json::json!({"ids": brokers, "done": done}), |_| {
@@ -155,18 +156,18 @@ async fn maintenance(
     dry_run: bool,
 ) -> Result<(), Failure> {
     let mut survey = Survey::of(client).await?;
-    let (plan, edit) = if end {
+    let edit = if end { ListEdit::Subtract } else { ListEdit::Append };
+    let change = survey.standings.change(&survey.system, Order::Maintenance, edit, &[broker]);
+    let plan = if end {
         survey.standings.end_maintenance(broker);
-        (plans::end_of_maintenance(&survey, broker)?, ListEdit::Subtract)
+        plans::end_of_maintenance(&survey, broker)?
     } else {
         survey.ask_for_eligible_leaders(client).await?;
-        (plans::maintenance(&survey, broker)?, ListEdit::Append)
+        plans::maintenance(&survey, broker)?
     };
     let what = format!("change what broker {broker} leads");
-    let brokers = [broker];
-    let store = Order::Maintenance.store(client, &survey.system, edit, &brokers);
     let moving = MoveArgs::of_leaders(dry_run);
-    run_plan_after(store, &args.target, client, &plan, &what, moving, args.output).await
+    run_plan_after(change, &args.target, client, &plan, &what, moving, args.output).await
 }
 
 /// Such as `unfenced` or `unfenced, maintenance`.

@@ -144,6 +144,8 @@ fn a_read_only_cluster_allows_dry_runs_and_gets_no_internal_topic() {
     for command in [
         "topics delete orders",
         "topics alter orders --set retention.ms=1",
+        // Nothing has to move, but the end would be stored.
+        "brokers maintenance 1 --end",
         "groups reset-offsets readers --topic orders --to-latest --create",
         "apply - --delete topics <<< 'topics: [{name: new}]'",
     ] {

@@ -19,6 +19,6 @@ pub use carry_out::{Status, cancel, carry_out};
 pub use disks::Disks;
 pub use names::{Selector, named, some};
 pub use plan::{Plan, Step};
-pub use standings::{Order, Standings};
+pub use standings::{Order, StandingChange, Standings};
 pub(crate) use survey::DISCARDING_KEYS;
 pub use survey::{Partition, Survey, Usage};

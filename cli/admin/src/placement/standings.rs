@@ -24,31 +24,29 @@ impl Order {
             Order::Drain => DRAINED_BROKERS,
         }
     }
+}
 
-    /// Stores that the order begins or ends for these brokers. Other systems and older clusters cannot remember it.
-    pub async fn store(
-        self,
-        client: &Client,
-        system: &System,
-        edit: ListEdit,
-        brokers: &[i32],
-    ) -> Result<(), Failure> {
-        if !Standings::are_kept_by(system) {
-            return Ok(());
-        }
-        let ids = Vec::from_iter(brokers.iter().map(i32::to_string));
-        match client.edit_list_of_brokers(self.key(), edit, &ids).await {
-            Err(error) if error.is_withheld() => {
+/// The beginning or the end of an order for some brokers.
+pub struct StandingChange {
+    order: Order,
+    edit: ListEdit,
+    brokers: Vec<i32>,
+    /// The cluster is known to have this order for one of the brokers.
+    is_in_force: bool,
+}
+
+impl StandingChange {
+    pub async fn store(&self, client: &Client) -> Result<(), Failure> {
+        let ids = Vec::from_iter(self.brokers.iter().map(i32::to_string));
+        let brokers = list(&self.brokers);
+        let must_end = self.edit == ListEdit::Subtract && self.is_in_force;
+        match client.edit_list_of_brokers(self.order.key(), self.edit, &ids).await {
+            Err(error) if error.is_withheld() && !must_end => {
                 // Still true: the replicas and leaders move as the plan shows.
-                warn(format!(
-                    "the cluster does not note the state of broker {}: {error}",
-                    list(brokers)
-                ));
+                warn(format!("the cluster does not note the state of broker {brokers}: {error}"));
                 Ok(())
             }
-            stored => {
-                stored.doing(|| format!("cannot store the state of broker {}", list(brokers)))
-            }
+            stored => stored.doing(|| format!("cannot store the state of broker {brokers}")),
         }
     }
 }
@@ -85,6 +83,19 @@ impl Standings {
             drained: read_broker_ids(value(DRAINED_BROKERS)),
             suspects: Ailment::read_all(value(SUSPECTED_BROKERS)),
         })
+    }
+
+    /// `None` for other systems and older clusters, which cannot remember an order.
+    pub fn change(
+        &self,
+        system: &System,
+        order: Order,
+        edit: ListEdit,
+        brokers: &[i32],
+    ) -> Option<StandingChange> {
+        let is_in_force = brokers.iter().any(|&broker| self.has(order, broker));
+        let change = StandingChange { order, edit, brokers: brokers.to_vec(), is_in_force };
+        Standings::are_kept_by(system).then_some(change)
     }
 
     pub fn has(&self, order: Order, broker: i32) -> bool {
